@@ -38,7 +38,7 @@ def plant(dice: Dice, project: Project) -> None:
     value = VALUES[dice.pick("secret-value", VALUES)]
     place = dice.pick("secret-place", PLACES)
     if place == "settings":
-        # Only an export looks for secrets in the files of programs, so the database does not print this one.
+        # Only exports and traces look for secrets in the files of programs, so the database does not print this one.
         project.bug["db_password"] = MARK
         dice.pick("handed-on", "yes")
         return

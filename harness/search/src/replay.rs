@@ -328,6 +328,10 @@ impl Replay<'_> {
         }
         let (summary, goal) = (&mut self.summary, self.stored.findings());
         summary.trace = Some(dir.join(TRACE_FILE)).filter(|file| file.exists());
+        if let Some(trace) = &summary.trace {
+            inspect::mask_trace(trace, &dir, Path::new(&plan.target.name))
+                .map_err(|e| anyhow::anyhow!("cannot remove the secrets from {}: {e}", trace.display()))?;
+        }
         // An exact replay has a different schedule, so its system calls are expected to differ.
         if let Some(comparison) = self.comparison.as_ref().filter(|_| !self.options.exact) {
             summary.compared += 1;

@@ -28,8 +28,12 @@ fn an_export_has_no_secret_and_still_fails() {
     project.write(".env.local", "TIER=production\nSIGNING_KEY=\"hush-1\nhush-2\"\n");
     project.write("production.conf", "cache=on\n");
     project.ends_with(1, RUN);
+    let run = project.latest();
     project.ends_with(0, "explain --time-limit 1s --export bug");
     search(&project.path("bug"));
+    let traced = project.ends_with(1, &format!("replay {run} --trace n1")).json;
+    let trace = fs::read_to_string(project.path(traced["trace"].as_str().expect("a path"))).expect("a trace");
+    assert!(trace.contains("<password>***") && !trace.contains("hush-"), "{trace}");
     assert!(
         fs::read_to_string(project.path("bug/README.md"))
             .expect("a report")

@@ -7,7 +7,8 @@ use squall_campaign::Refused;
 use squall_campaign::providers::Inspection;
 use squall_cluster::shell_word;
 use squall_history::History;
-use squall_simulated::{DEBUGGER_SCRIPT, Waiting};
+use squall_secrets::{Mask, find};
+use squall_simulated::{DEBUGGER_SCRIPT, Inputs, Waiting};
 
 use super::ReplayOptions;
 use crate::SearchObserver;
@@ -55,6 +56,28 @@ pub(super) fn inspection(options: &ReplayOptions, history: &History) -> Result<I
     let which = || Refused(format!("say with --node which node is to stop: {}", names.join(", ")));
     inspection.stop = Some((index(options.node.as_deref().or(node).or(only).ok_or_else(which)?)?, at));
     Ok(inspection)
+}
+
+/// Masks the passwords of the files that the run in `dir` has read, in its `trace`. A trace quotes what a program only reads, and never prints.
+pub(super) fn mask_trace(trace: &Path, dir: &Path, description: &Path) -> std::io::Result<()> {
+    let folder = description.parent().and_then(|it| it.canonicalize().ok());
+    let in_file = |file: String| {
+        let file = Path::new(&file);
+        match folder.as_ref().and_then(|it| file.strip_prefix(it).ok()) {
+            Some(relative) => find::in_file(relative, &find::small_file(file)),
+            None => find::in_outside_file(file),
+        }
+    };
+    let secrets = Vec::from_iter(Inputs::of(dir).unwrap_or_default().files.into_keys().flat_map(in_file));
+    if secrets.is_empty() {
+        return Ok(());
+    }
+    let mut bytes = std::fs::read(trace)?;
+    if Mask::new(&secrets, &[]).for_reports().bytes(&mut bytes) {
+        std::fs::write(trace, bytes)
+    } else {
+        Ok(())
+    }
 }
 
 /// Prints the command for gdb once a node of the run in `dir` waits for it. Never returns.

@@ -21,6 +21,7 @@ use squall_engine::protocol::{Fault, Injected, Target};
 use squall_engine::seed::Rng;
 use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, units};
+use squall_facts::faults::{INPUT_CALLS, is_on_socket};
 
 use crate::background::Background;
 use crate::disk::{bounded, disks, done_to};
@@ -32,7 +33,7 @@ use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, resolve, seconds};
 use hits::Settings;
 pub(crate) use hits::crash_once;
 
-/// The operations that a point can name.
+/// The operations that a point can name, besides [`INPUT_CALLS`].
 const VERBS: [&str; 8] = ["create", "truncate", "allocate", "write", "flush", "rename", "unlink", "send"];
 /// Each injection scales `every` by up to this factor, in either direction.
 const SPREAD: f64 = 3.0;
@@ -161,8 +162,12 @@ fn point_problem(point: &Point, action: Action) -> Option<(&'static str, String)
         let Some(text) = text else { continue };
         let (operation, caller) = text.rsplit_once(" @").map_or((&**text, None), |(o, c)| (o, Some(c)));
         let (verb, name) = operation.split_once(' ').unwrap_or((operation, ""));
-        let expected = if !VERBS.contains(&verb) {
-            format!("begin with one of {}", VERBS.join(", "))
+        let expected = if !VERBS.contains(&verb) && !INPUT_CALLS.contains(&verb) {
+            format!("begin with one of {}, {}", VERBS.join(", "), INPUT_CALLS.join(", "))
+        } else if key == "after" && point.before.is_some() && INPUT_CALLS.contains(&verb) {
+            "be a send or a change of a file if there is a `before`".to_owned()
+        } else if ["accept", "connect"].contains(&verb) && !["", "tcp"].contains(&name) {
+            format!("be `{verb}` or `{verb} tcp`")
         } else if verb == "send" && !["", "client", "node"].contains(&name) {
             "be `send`, `send client` or `send node`".to_owned()
         } else if name.contains('/') {
@@ -172,7 +177,7 @@ fn point_problem(point: &Point, action: Action) -> Option<(&'static str, String)
         } else if caller.is_some_and(|caller| u32::from_str_radix(caller, 16).is_err()) {
             "have a hexadecimal caller after `@`".to_owned()
         } else if verb == "send" && key == "before" && action == Action::Error {
-            "be a file operation".to_owned()
+            "be a file operation, `accept` or `connect`".to_owned()
         } else {
             continue;
         };
@@ -306,6 +311,10 @@ impl<K: Kind> Fault for Failpoints<K> {
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let deployment = &on.deployment;
         let (nodes, stall) = match K::ACTION {
+            // No data is at stake, so any number of nodes must survive it.
+            Action::Error if is_on_socket(&field::<String>(plan, "before")?) => {
+                (resolve(plan, deployment)?, Duration::ZERO)
+            }
             Action::Error => (bounded(plan, on, K::NAME)?, Duration::ZERO),
             _ => (resolve(plan, deployment)?, seconds(plan, "stall_seconds")?),
         };

@@ -24,6 +24,7 @@ mod machine;
 
 /// What squall's other crates need beyond the stable API.
 pub mod internal {
+    pub use crate::campaign::load::throughput;
     pub use crate::campaign::plan_file::{parse_plan, plan_text};
     pub use crate::declared::internal::*;
     pub use crate::registry::internal::*;

@@ -6,6 +6,17 @@
 use Family::*;
 use Trait::*;
 
+/// What a description leaves out if its system survives `stop`, but no other end of its programs.
+pub const CRASHES: &str = "crashes";
+
+/// The calls of failpoints that change nothing. Only a failpoint that names one fires there.
+pub const INPUT_CALLS: [&str; 4] = ["read", "open", "accept", "connect"];
+
+/// Whether a call of a failpoint, such as `accept tcp`, is on a socket instead of a file.
+pub fn is_on_socket(call: &str) -> bool {
+    matches!(call.split(' ').next(), Some("send" | "accept" | "connect"))
+}
+
 /// Faults that have one colour in plots. Those that often meet in a run differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Family {

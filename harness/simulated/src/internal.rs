@@ -6,6 +6,7 @@ pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
 pub use crate::run::{Differences, Machine, VISIT_OUTPUT, Visit, Visited, read_amendment, read_sequel};
 pub use crate::snapshot::Snapshots;
 pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
+pub use crate::waits::Waits;
 pub use crate::witness::{Blocked, Cut, Held, LostReply, TraceLevel, WITNESS_FILE, Witnessed};
 use std::ffi::OsString;
 
@@ -24,6 +25,11 @@ pub fn continue_with(controls: &mut Controls, plan: Vec<u8>, seed: u64) {
 /// Makes a simulation write what is [`Witnessed`].
 pub fn witness(controls: &mut Controls, trace_level: TraceLevel) {
     controls.trace_level = trace_level;
+}
+
+/// Makes a simulation write its [`Waits`], and find the functions of all sites but the `known` ones.
+pub fn survey(controls: &mut Controls, known: Option<std::sync::Arc<std::collections::BTreeSet<String>>>) {
+    controls.namer = known.map(crate::sites::Namer::except);
 }
 
 /// Spares a simulation whose folder will be removed the records with which runs are compared.

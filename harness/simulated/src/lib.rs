@@ -42,6 +42,7 @@ mod stall;
 mod start;
 mod traffic;
 mod traps;
+mod waits;
 pub mod within;
 mod witness;
 mod world;

@@ -1,10 +1,14 @@
 //! The failpoint sites that the nodes of a run have reached, kept in the run's folder.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use squall_kernel::Kernel;
+use squall_kernel::{EPOCH, Kernel, Shared};
+
+use crate::backtrace::{Symbols, is_interpreter};
 
 const FILE: &str = "sites.json";
 
@@ -18,6 +22,14 @@ pub struct SiteCount {
     pub count: u64,
     /// How often a failpoint fired there.
     pub hits: u64,
+    /// The indexes of the nodes that reached it, each with the virtual Unix time of its last visit in nanoseconds.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub nodes: BTreeMap<usize, u64>,
+    /// The node of its first call and the innermost functions there, if a hunt has asked for them.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub functions: Option<(usize, Vec<String>)>,
 }
 
 impl SiteCount {
@@ -28,11 +40,44 @@ impl SiteCount {
     }
 }
 
+/// Finds the functions of sites. That needs the symbols of a program, so each is looked up in only one run of a hunt.
+#[derive(Clone, Debug)]
+pub(crate) struct Namer {
+    known: Arc<BTreeSet<String>>,
+    found: BTreeMap<String, (usize, Vec<String>)>,
+}
+
+impl Namer {
+    pub fn except(known: Arc<BTreeSet<String>>) -> Namer {
+        Namer { known, found: BTreeMap::new() }
+    }
+
+    /// Looks at the call that the running thread returns from.
+    pub fn look(&mut self, Shared { kernel, stacks, .. }: &Shared, symbols: &mut Symbols) {
+        if let Some(site) = kernel.new_site().map(ToString::to_string).filter(|it| !self.known.contains(it)) {
+            let (process, stack) = (&kernel.processes[kernel.process()], &stacks[kernel.current as usize]);
+            let functions =
+                if is_interpreter(process) { Vec::new() } else { symbols.functions(process, stack) };
+            self.found.insert(site, (process.host.into(), functions));
+        }
+    }
+}
+
 /// Writes the file, unless no node has reached a site.
-pub(crate) fn keep(kernel: &Kernel, dir: &Path) -> io::Result<()> {
+pub(crate) fn keep(kernel: &Kernel, namer: Option<&Namer>, dir: &Path) -> io::Result<()> {
     let mut sites: Vec<SiteCount> = kernel
         .sites()
-        .map(|tally| SiteCount { site: tally.site.to_string(), count: tally.count, hits: tally.hits })
+        .map(|tally| {
+            let site = tally.site.to_string();
+            let functions = namer.and_then(|namer| namer.found.get(&site).cloned());
+            SiteCount {
+                site,
+                count: tally.count,
+                hits: tally.hits,
+                nodes: tally.visitors().map(|(node, last)| (node, EPOCH + last)).collect(),
+                functions,
+            }
+        })
         .collect();
     if sites.is_empty() {
         return Ok(());

@@ -175,7 +175,12 @@ impl<'a> World<'a> {
         let kept = self.keep().and_then(|()| self.calls.take().map_or(Ok(()), Writer::finish));
         kept.map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
         let kernel = &mut self.state.kernel;
-        crate::sites::keep(kernel, dir).map_err(|e| Failed::Io("cannot write sites.json".into(), e))?;
+        crate::sites::keep(kernel, monitor.namer.as_ref(), dir)
+            .map_err(|e| Failed::Io("cannot write sites.json".into(), e))?;
+        if monitor.namer.is_some() {
+            crate::waits::Waits::keep(kernel, dir)
+                .map_err(|e| Failed::Io("cannot write waits.json".into(), e))?;
+        }
         let testified = monitor.testify(kernel, &self.files.disks().losses);
         testified.map_err(|e| Failed::Io("cannot write witness.json".into(), e))?;
         let (hash, calls, lasted) = (kernel.hash, kernel.calls, Duration::from_nanos(kernel.now - BEGIN));

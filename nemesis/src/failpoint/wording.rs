@@ -16,7 +16,7 @@ pub(super) fn intent(action: Action) -> &'static str {
         Action::PowerLoss | Action::TornWrite => "cuts the power of",
         Action::Stop => "stops",
         Action::Stall => "stalls threads of",
-        Action::Error => "fails file operations of",
+        Action::Error => "fails system calls of",
     }
 }
 
@@ -38,6 +38,10 @@ fn doing(operation: &str, mentioned: Option<&str>) -> String {
             }
             .to_owned();
         }
+        "accept" => return "accepting a connection".to_owned(),
+        "connect" => return "connecting".to_owned(),
+        "read" => "reading",
+        "open" => "opening",
         "create" => "opening or creating",
         "truncate" => "truncating",
         "allocate" => "allocating space for",
@@ -87,8 +91,14 @@ pub(super) fn hit(
         Action::Stop => format!("{node} was stopped {at}{stall}"),
         Action::Stall => format!("a thread of {node} stalled for {} ms {at}", millis.unwrap_or_default()),
         Action::Error => {
-            let error = if effect == Effect::NoSpace { "ENOSPC" } else { "EIO" };
-            format!("{node} got {error} when {}", doing(point.before.as_deref().unwrap_or_default(), None))
+            let call = point.before.as_deref().unwrap_or_default();
+            let error = match (effect, parts(call).0) {
+                (_, "accept") => "ENFILE",
+                (_, "connect") => "EADDRNOTAVAIL",
+                (Effect::NoSpace, _) => "ENOSPC",
+                _ => "EIO",
+            };
+            format!("{node} got {error} when {}", doing(call, None))
         }
     }
 }

@@ -40,8 +40,8 @@ const CAUTIOUS: f64 = 10.0;
 /// Below this rate, the usual shares of `lost-reply` would often miss every request.
 const FEW_REQUESTS: f64 = 10.0;
 
-/// The operations per second that a trial has completed with all the work that they caused, if any.
-fn throughput(history: &History) -> Option<f64> {
+/// The operations per second that a run has completed with all the work that they caused, if any.
+pub fn throughput(history: &History) -> Option<f64> {
     let done = history.ops().filter(|op| op.outcome != Outcome::Info).count() as f64;
     let (begun, last_phase) = (history.phase_start("warm-up")?, history.phase_start("final")?);
     // Recovery has its own waits, which are no work of the application.

@@ -14,7 +14,7 @@ mod expect;
 mod fault_set;
 mod feasible;
 mod limits;
-mod load;
+pub(crate) mod load;
 mod maelstrom;
 mod naming;
 mod overrides;

@@ -122,7 +122,8 @@ fn workload_options(node: &Node) -> Result<BTreeMap<String, Vec<Varied>>, Compla
 }
 
 fn left_out(node: &Node, definition: &Definition) -> Result<Vec<LeftOut>, Complaint> {
-    let faults = squall_nemesis::faults().into_iter().map(|kind| kind.name);
+    let faults =
+        squall_nemesis::faults().into_iter().map(|kind| kind.name).chain([squall_facts::faults::CRASHES]);
     let known: Vec<&str> =
         faults.chain(squall_workloads::workloads().into_iter().map(|kind| kind.name)).collect();
     let name = |node: &Node| {

@@ -107,6 +107,13 @@ impl Job {
         self
     }
 
+    /// Makes a simulated run record its timeouts, and the functions of all sites but the `named` ones.
+    #[doc(hidden)]
+    pub fn with_survey(mut self, named: Option<Arc<std::collections::BTreeSet<String>>>) -> Job {
+        self.options.simulator.named_sites = named;
+        self
+    }
+
     /// Where the reasons of its checks will be once it is judged.
     #[doc(hidden)]
     pub fn reasons(&self) -> Arc<OnceLock<Vec<Reason>>> {

@@ -1,5 +1,6 @@
 //! How a run is judged and what is stored with it.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use squall_checkers::Check;
@@ -36,4 +37,6 @@ pub(crate) struct JudgeOptions {
 pub(crate) struct Simulator {
     pub trace_level: TraceLevel,
     pub snapshots: Option<Snapshots>,
+    /// The sites whose functions a hunt knows, if it wants those of the others.
+    pub named_sites: Option<Arc<BTreeSet<String>>>,
 }

@@ -11,7 +11,7 @@ use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
 use squall_reports::internal::Story;
-use squall_simulated::internal::{discard, set_engine_variables, use_snapshots, witness};
+use squall_simulated::internal::{discard, set_engine_variables, survey, use_snapshots, witness};
 use squall_simulated::{FOLDER, Named, show_containers};
 use squall_targets::declared::internal::System;
 
@@ -71,6 +71,7 @@ pub(super) async fn run(
     set_engine_variables(&mut controls, secrets);
     let engine = ["/proc/self/exe", ENGINE].map(OsString::from).into();
     witness(&mut controls, judging.simulator.trace_level);
+    survey(&mut controls, judging.simulator.named_sites.clone());
     if judging.result_only {
         discard(&mut controls);
     }

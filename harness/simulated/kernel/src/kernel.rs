@@ -11,6 +11,7 @@ use crate::segments::{SEGMENTS, Segment};
 use crate::semaphores::Semaphores;
 use crate::streams::Streams;
 use crate::thread::{Life, Process, State, Thread, Wait, Woken};
+use crate::waits::Waits;
 use crate::{
     BEGIN, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, Record, THREADS, Timers, Wall, address,
     errno, numbers as nr,
@@ -115,6 +116,7 @@ pub struct Kernel {
     pub(crate) streams: Streams,
     pub(crate) scheduler: Scheduler,
     pub(crate) points: Points,
+    pub(crate) waits: Waits,
     /// What the harness wants to see.
     pub watch: crate::Watch,
     /// All threads; place 0 stays free.
@@ -172,6 +174,7 @@ impl Kernel {
         streams: Streams::ZERO,
         scheduler: Scheduler::ZERO,
         points: Points::ZERO,
+        waits: Waits::ZERO,
         watch: crate::Watch::NOTHING,
         threads: [Thread::FREE; THREADS],
         runnable: Bits::EMPTY,
@@ -321,6 +324,7 @@ impl Kernel {
         if until > self.now {
             self.progresses();
         }
+        self.count_wait(wait, until);
         self.order += 1;
         let (at, order) = (self.current as usize, self.order);
         let me = &mut self.threads[at];

@@ -76,6 +76,7 @@ mod thread;
 mod timers;
 mod traffic;
 mod unsupported;
+mod waits;
 mod wall;
 mod watch;
 

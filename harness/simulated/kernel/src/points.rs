@@ -1,6 +1,6 @@
 //! Failpoints in unmodified programs.
 //!
-//! An [`Operation`] is a call by which a node changes a file or sends to another host. A [`Site`] is a place in a
+//! An [`Operation`] is a call by which a node uses its files or its connections. A [`Site`] is a place in a
 //! program where it makes one. The kernel counts the sites of all nodes. The engine arms a [`Trigger`] on a node, which
 //! fires once, at a named or a random site.
 
@@ -52,11 +52,19 @@ struct Trail {
     site: u16,
     /// The slot, plus one, of a trigger that fires when the operation returns.
     waiting: u8,
+    /// Whether no thread has reached that site before.
+    is_first: bool,
 }
 
 impl Trail {
-    const NONE: Trail =
-        Trail { thread: 0, previous: Operation::NONE, current: Operation::NONE, site: 0, waiting: 0 };
+    const NONE: Trail = Trail {
+        thread: 0,
+        previous: Operation::NONE,
+        current: Operation::NONE,
+        site: 0,
+        waiting: 0,
+        is_first: false,
+    };
 }
 
 /// The state of all failpoints.
@@ -110,15 +118,19 @@ impl Kernel {
         self.inherit_names();
         let operation = self.operation(call, program);
         let trail = self.trail();
-        (trail.current, trail.waiting) = (operation, 0);
+        (trail.current, trail.waiting, trail.is_first) = (operation, 0, false);
         if operation.verb == Verb::None {
             return Before::Proceed;
         }
-        let previous = trail.previous;
+        let previous = if operation.verb.is_input() { Operation::NONE } else { trail.previous };
+        if operation.verb == Verb::Write {
+            self.points.names.mark_written(operation.name);
+        }
         let caller = if operation.verb == Verb::Send { 0 } else { caller::digest(stack, program) };
         let site = Site::new(previous, operation, caller);
         let (place, last) = self.points.sites.reach(site, node, self.now);
         self.trail().site = place;
+        self.trail().is_first = self.points.sites.at(place).count == 1;
         self.fire_before(node, &site, last)
     }
 
@@ -137,8 +149,22 @@ impl Kernel {
         }
         let held = self.fire_after(node);
         let trail = self.trail();
-        trail.previous = core::mem::replace(&mut trail.current, Operation::NONE);
+        let made = core::mem::replace(&mut trail.current, Operation::NONE);
+        // Stored campaigns name a point by the previous change or send, whatever was read in between.
+        if !made.verb.is_input() {
+            trail.previous = made;
+        }
         held
+    }
+
+    /// The site of the running thread's call, if no thread has reached it before. A send has none here, because its site
+    /// stands for many functions.
+    #[doc(hidden)]
+    pub fn new_site(&self) -> Option<&Site> {
+        let (trail, thread) =
+            (&self.points.trails[self.current as usize], &self.threads[self.current as usize]);
+        let is_new = trail.is_first && trail.thread == thread.id && trail.current.verb != Verb::Send;
+        is_new.then(|| &self.points.sites.at(trail.site).site)
     }
 
     /// The sites that nodes have reached.

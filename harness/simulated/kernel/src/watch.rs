@@ -18,6 +18,9 @@ pub struct Watch {
     pub opens: bool,
     /// Whether the nodes' writes to real files, and hits of failpoints, are reported.
     pub writes: bool,
+    /// Whether the first call at each site is reported.
+    #[doc(hidden)]
+    pub sites: bool,
     /// Set by the harness while it looks, so that the interrupted thread does not get a new time slice.
     pub looking: bool,
     /// The latest reported call and its result. The harness takes it.
@@ -31,6 +34,7 @@ impl Watch {
         nodes: 0,
         opens: false,
         writes: false,
+        sites: false,
         looking: false,
         reported: (Call { number: 0, args: [0; 6] }, 0),
         pending: false,
@@ -56,7 +60,9 @@ impl Kernel {
     pub(crate) fn is_reported(&mut self, call: &Call, result: i64) -> bool {
         let is_witnessed =
             || self.has_written(call, result) || self.held_at_failpoint(call, result).is_some();
-        let is_due = self.watch.writes && is_witnessed() || self.traffic.is_filling();
+        let is_due = self.watch.writes && is_witnessed()
+            || self.watch.sites && self.new_site().is_some()
+            || self.traffic.is_filling();
         let (host, watch) = (self.mine().host, &mut self.watch);
         let wanted = is_due
             || (watch.from != 0 && self.now >= watch.from)

@@ -4,7 +4,7 @@ use std::fs::File;
 
 use elf::endian::LittleEndian;
 use elf::{ElfStream, abi};
-use gimli::{BaseAddresses, CfaRule, EhFrame, RegisterRule, UnwindContext, UnwindSection as _};
+use gimli::{BaseAddresses, CfaRule, EhFrame, EhFrameHdr, RegisterRule, UnwindContext, UnwindSection as _};
 use squall_kernel::arch::StackFrame;
 
 use super::go;
@@ -21,6 +21,8 @@ pub(super) struct Binary {
     functions: Vec<Function>,
     /// The address and the contents of `.eh_frame`.
     frames: (u64, Vec<u8>),
+    /// The same of `.eh_frame_hdr`, without which each lookup reads all frames.
+    index: (u64, Vec<u8>),
     is_go: bool,
 }
 
@@ -34,6 +36,7 @@ impl Binary {
             Some((header.sh_addr, elf.section_data(&header).ok()?.0.to_vec()))
         };
         let (frames, table) = (section(".eh_frame").unwrap_or_default(), section(".gopclntab"));
+        let index = section(".eh_frame_hdr").unwrap_or_default();
         let mut functions = table.as_ref().and_then(|(_, table)| go::functions(table)).unwrap_or_default();
         if let Ok(Some((symbols, names))) = elf.symbol_table() {
             let code = symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && it.st_size > 0);
@@ -43,7 +46,7 @@ impl Binary {
             }));
         }
         functions.sort_by_key(|(from, ..)| *from);
-        Some(Binary { segments, functions, frames, is_go: table.is_some() })
+        Some(Binary { segments, functions, frames, index, is_go: table.is_some() })
     }
 
     pub fn is_go(&self) -> bool {
@@ -72,8 +75,13 @@ impl Binary {
         let (mut table, mut context) =
             (EhFrame::new(&self.frames.1, gimli::LittleEndian), UnwindContext::new());
         table.set_vendor(UNWINDING.vendor);
-        let bases = BaseAddresses::default().set_eh_frame(self.frames.0);
-        let row = table.unwind_info_for_address(&bases, &mut context, at, EhFrame::cie_from_offset).ok()?;
+        let bases = BaseAddresses::default().set_eh_frame(self.frames.0).set_eh_frame_hdr(self.index.0);
+        let index = EhFrameHdr::new(&self.index.1, gimli::LittleEndian).parse(&bases, 8).ok();
+        let entry = match index.as_ref().and_then(|index| index.table()) {
+            Some(index) => index.fde_for_address(&table, &bases, at, EhFrame::cie_from_offset),
+            None => table.fde_for_address(&bases, at, EhFrame::cie_from_offset),
+        };
+        let row = entry.ok()?.unwind_info_for_address(&table, &bases, &mut context, at).ok()?;
         let CfaRule::RegisterAndOffset { register, offset } = *row.cfa() else { return None };
         let (_, base) =
             [(UNWINDING.sp, frame.sp), (UNWINDING.fp, frame.fp)].into_iter().find(|it| it.0 == register)?;

@@ -77,6 +77,14 @@ impl Symbols {
     }
 }
 
+/// Whether the native functions of a process are those of a language's runtime, and not the user's.
+pub(crate) fn is_interpreter(process: &Process) -> bool {
+    let program = std::fs::read_link(format!("/proc/{}/exe", process.real)).unwrap_or_default();
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
+    ["python", "node", "nodejs", "java", "ruby", "perl", "php", "beam.smp"].contains(&name)
+}
+
 fn read<const N: usize>(memory: &File, at: u64) -> Option<[u8; N]> {
     let mut bytes = [0; N];
     memory.read_exact_at(&mut bytes, at).ok().map(|()| bytes)

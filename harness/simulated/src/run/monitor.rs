@@ -21,6 +21,7 @@ use crate::Failed;
 use crate::backtrace::Symbols;
 use crate::disk::Loss;
 use crate::root::{Listings, Surroundings};
+use crate::sites::Namer;
 use crate::snapshot::Snapshots;
 use crate::traffic::Tap;
 use crate::witness::{TraceLevel, Witness};
@@ -48,6 +49,7 @@ pub struct Controls {
     pub(crate) trace_level: TraceLevel,
     /// Whether the calls and the inputs are not recorded, because no run will be compared with this one.
     pub(crate) is_discarded: bool,
+    pub(crate) namer: Option<Namer>,
     pub(crate) visit: Option<Visit>,
     pub(crate) engine_variables: Vec<(OsString, OsString)>,
     /// Where snapshots are kept, and what else than these controls decides the run.
@@ -87,6 +89,7 @@ pub(crate) struct Monitor {
     trace_level: TraceLevel,
     tap: Option<Tap>,
     symbols: Symbols,
+    pub namer: Option<Namer>,
     pub visitor: Visitor,
     past: AppliedControls,
 }
@@ -112,6 +115,7 @@ impl Monitor {
             trace_level: controls.trace_level,
             tap: (controls.trace_level == TraceLevel::Everything).then(Tap::default),
             symbols: Symbols::default(),
+            namer: controls.namer,
             visitor: Visitor::new(controls.visit, origin),
             past: AppliedControls::default(),
         })
@@ -219,6 +223,9 @@ impl Monitor {
         if let Some(held) = held.filter(|_| self.trace_level == TraceLevel::Everything) {
             self.past.witness.held(state, held, &mut self.symbols);
         }
+        if let Some(namer) = self.namer.as_mut().filter(|_| reported.is_some() && ask == Ask::Records) {
+            namer.look(state, &mut self.symbols);
+        }
         let kernel = &mut state.kernel;
         if let Some((call, result)) = &reported {
             let goes_on = self.returned(kernel, ask, call, *result, stop);
@@ -237,6 +244,7 @@ impl Monitor {
         kernel.watch.from = times.chain(next_survey).chain(self.visitor.due()).min().unwrap_or(0);
         kernel.watch.writes = self.trace_level == TraceLevel::Everything;
         kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes);
+        kernel.watch.sites = self.namer.is_some();
         kernel.watch.opens = self.inputs.is_some();
         Ok(())
     }

@@ -6,6 +6,8 @@ use crate::{Call, Kernel, PATH_MAX, PROCESSES, Program, numbers as nr};
 
 /// Descriptors of a process whose names are kept. Files with higher ones have no sites.
 const KEPT: usize = if cfg!(test) { 16 } else { 2048 };
+/// The size of the hash set of written names. A collision only gives one more file sites.
+const WRITTEN: usize = 1 << 16;
 /// Commands of `fcntl` that duplicate a descriptor.
 const DUPLICATE: [u64; 2] = [0, 1030];
 
@@ -29,11 +31,25 @@ pub(super) struct Names {
     /// How many entries of each row were ever set.
     used: [usize; PROCESSES],
     rows: [[Entry; KEPT]; PROCESSES],
+    written: [bool; WRITTEN],
 }
 
 impl Names {
-    pub const ZERO: Names =
-        Names { owners: [0; PROCESSES], used: [0; PROCESSES], rows: [[Entry::NONE; KEPT]; PROCESSES] };
+    pub const ZERO: Names = Names {
+        owners: [0; PROCESSES],
+        used: [0; PROCESSES],
+        rows: [[Entry::NONE; KEPT]; PROCESSES],
+        written: [false; WRITTEN],
+    };
+
+    pub fn mark_written(&mut self, name: Name) {
+        self.written[slot(name)] = true;
+    }
+
+    /// Whether any node has written a file of this name.
+    pub fn is_written(&self, name: Name) -> bool {
+        self.written[slot(name)]
+    }
 
     fn get(&self, process: usize, descriptor: u64) -> Entry {
         self.rows[process].get(descriptor as u32 as usize).copied().unwrap_or(Entry::NONE)
@@ -46,6 +62,10 @@ impl Names {
             self.used[process] = self.used[process].max(descriptor + 1);
         }
     }
+}
+
+fn slot(name: Name) -> usize {
+    (digest(0, name.text().as_bytes()) >> 32) as usize % WRITTEN
 }
 
 /// The last part of a path. Devices and the files of `/proc` and `/sys` have no name. Nor has the output of the
@@ -114,6 +134,7 @@ impl Kernel {
         let names = &mut self.points.names;
         let mut rename = |from: u64, to: u64| {
             let (from, to) = (of_path(from, program), of_path(to, program));
+            names.mark_written(to.name);
             let open = names.rows[process][..names.used[process]].iter_mut();
             open.filter(|entry| **entry == from && !from.name.is_none()).for_each(|entry| *entry = to);
         };

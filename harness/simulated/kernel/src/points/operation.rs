@@ -34,9 +34,38 @@ pub enum Verb {
     Unlink,
     /// A send to another host; the name is `client` or `node`.
     Send,
+    /// Any read of a file that a node has written.
+    #[cfg(not(released))]
+    Read,
+    /// Any other `open` of such a file.
+    #[cfg(not(released))]
+    Open,
+    /// `accept` on a TCP socket; the name is `tcp`.
+    #[cfg(not(released))]
+    Accept,
+    /// `connect` on one.
+    #[cfg(not(released))]
+    Connect,
 }
 
-const VERBS: [(Verb, &str); 9] = [
+/// The released enum is exhaustive, so these calls are no operations there.
+#[cfg(released)]
+#[allow(non_upper_case_globals, reason = "they stand in for variants")]
+impl Verb {
+    pub(super) const Read: Verb = Verb::None;
+    pub(super) const Open: Verb = Verb::None;
+    pub(super) const Accept: Verb = Verb::None;
+    pub(super) const Connect: Verb = Verb::None;
+}
+
+impl Verb {
+    /// Whether the call changes nothing that outlasts a crash. Only a trigger that names such a call fires there.
+    pub(super) fn is_input(self) -> bool {
+        self as u8 > Verb::Send as u8
+    }
+}
+
+const VERBS: [(Verb, &str); 13] = [
     (Verb::None, ""),
     (Verb::Create, "create"),
     (Verb::Truncate, "truncate"),
@@ -46,6 +75,10 @@ const VERBS: [(Verb, &str); 9] = [
     (Verb::Rename, "rename"),
     (Verb::Unlink, "unlink"),
     (Verb::Send, "send"),
+    (Verb::Read, "read"),
+    (Verb::Open, "open"),
+    (Verb::Accept, "accept"),
+    (Verb::Connect, "connect"),
 ];
 
 /// A file's name without its folder, with `*` for the parts that vary. Padded with zeros.
@@ -83,7 +116,7 @@ impl Name {
         self.0[0] == 0
     }
 
-    fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         let len = self.0.iter().position(|byte| *byte == 0).unwrap_or(Name::LEN);
         core::str::from_utf8(&self.0[..len]).unwrap_or("?")
     }
@@ -104,7 +137,7 @@ fn stable_prefix(word: &[u8]) -> usize {
     }
 }
 
-/// A call that changes a file or sends to another host. It is written as `write state` or `send client`.
+/// A call on a file or a connection. It is written as `write state` or `send client`.
 #[repr(C)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Operation {
@@ -121,7 +154,7 @@ impl Operation {
     /// Reads a verb and an optional name, which is masked like those of files.
     pub fn parse(text: &str) -> Option<Operation> {
         let (verb, name) = text.split_once(' ').unwrap_or((text, ""));
-        let verb = VERBS[1..].iter().find(|known| known.1 == verb)?.0;
+        let verb = VERBS[1..].iter().find(|known| known.1 == verb && known.0 != Verb::None)?.0;
         Some(Operation { verb, name: Name::masked(name.trim().as_bytes()) })
     }
 
@@ -153,7 +186,7 @@ impl Kernel {
     pub(super) fn operation<P: Program>(&self, call: &Call, program: &mut P) -> Operation {
         let [a, b, c, d, ..] = call.args;
         let opening = |flags: u64| match (flags & TRUNCATE, flags & CREATE) {
-            (0, 0) => Verb::None,
+            (0, 0) => Verb::Open,
             (0, _) => Verb::Create,
             _ => Verb::Truncate,
         };
@@ -163,6 +196,11 @@ impl Kernel {
             }
             nr::SENDTO | nr::SENDMSG | nr::SENDMMSG => return self.on_descriptor(Verb::Write, a),
             nr::COPY_FILE_RANGE | nr::SPLICE => return self.on_descriptor(Verb::Write, c),
+            nr::READ | nr::READV | nr::PREAD64 | nr::PREADV | nr::PREADV2 if self.file(a) == 0 => {
+                return self.on_data(Verb::Read, self.descriptor_name(a));
+            }
+            nr::ACCEPT | nr::ACCEPT4 => return self.on_tcp(Verb::Accept, Kind::Listener, a),
+            nr::CONNECT => return self.on_tcp(Verb::Connect, Kind::Socket, a),
             nr::FSYNC | nr::FDATASYNC => return self.on_descriptor(Verb::Flush, a),
             nr::FTRUNCATE => return self.on_descriptor(Verb::Truncate, a),
             nr::FALLOCATE => return self.on_descriptor(Verb::Allocate, a),
@@ -183,7 +221,19 @@ impl Kernel {
         if verb == Verb::None {
             return Operation::NONE;
         }
-        named(verb, super::names::of_path(path, program).name)
+        let name = super::names::of_path(path, program).name;
+        if verb.is_input() { self.on_data(verb, name) } else { named(verb, name) }
+    }
+
+    /// A program's libraries and modules would add thousands of sites that say nothing about it.
+    fn on_data(&self, verb: Verb, name: Name) -> Operation {
+        if self.points.names.is_written(name) { named(verb, name) } else { Operation::NONE }
+    }
+
+    fn on_tcp(&self, verb: Verb, kind: Kind, descriptor: u64) -> Operation {
+        let file = &self.files[self.file(descriptor)];
+        let is_tcp = file.kind == kind && matches!(file.family, Family::Four | Family::Six);
+        if is_tcp { named(verb, Name::masked(b"tcp")) } else { Operation::NONE }
     }
 
     fn on_descriptor(&self, verb: Verb, descriptor: u64) -> Operation {

@@ -94,6 +94,12 @@ pub struct Tally {
 impl Tally {
     const FREE: Tally = Tally { site: Site::NONE, count: 0, hits: 0, key: 0, weight: 0, last: [0; NODES] };
 
+    /// The nodes that have reached it, each with the time of its last visit.
+    #[doc(hidden)]
+    pub fn visitors(&self) -> impl Iterator<Item = (usize, u64)> {
+        self.last.into_iter().enumerate().filter(|(_, last)| *last != 0)
+    }
+
     /// The weight in millionths, which falls with each hit so that untried sites come first.
     fn appeal(&self) -> u64 {
         let kind = if self.site.operation.verb == Verb::Send { SEND_DIVISOR } else { 1 };
@@ -126,6 +132,10 @@ impl Sites {
         (place as u16, core::mem::replace(&mut tally.last[node], now))
     }
 
+    pub fn at(&self, place: u16) -> &Tally {
+        &self.0[usize::from(place)]
+    }
+
     pub fn weigh(&mut self, key: u64, weight: u64) {
         match self.place(key) {
             0 => {}
@@ -144,10 +154,10 @@ impl Sites {
         self.0[1..].iter().filter(|tally| tally.count > 0)
     }
 
-    /// The total appeal of the sites that a node visits regularly.
-    pub fn competition(&self, node: usize) -> u64 {
+    /// The total appeal of the sites that a node visits regularly, among those with a `wanted` verb.
+    pub fn competition(&self, node: usize, wanted: impl Fn(Verb) -> bool) -> u64 {
         let regular = self.0.iter().filter(|tally| tally.count > RARE && tally.last[node] != 0);
-        let total: u64 = regular.map(Tally::appeal).sum();
+        let total: u64 = regular.filter(|tally| wanted(tally.site.operation.verb)).map(Tally::appeal).sum();
         if total == 0 { CERTAIN } else { total }
     }
 

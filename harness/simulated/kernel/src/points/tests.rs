@@ -160,3 +160,34 @@ fn only_a_complete_chain_of_frames_identifies_a_caller() {
         assert_eq!(caller::digest([0x4f00, 0x5000], &mut w.memory), 0);
     });
 }
+
+#[test]
+fn only_written_files_are_read_at_sites_and_only_a_named_trigger_fails_them() {
+    simulate(&[0], |w| {
+        open(w, "module.py", 0);
+        make(w, 1, nr::READ, &[5], 1);
+        open(w, "state", TRUNCATING);
+        make(w, 1, nr::WRITE, &[5], 1);
+        open(w, "state", 0);
+        let any = arm(w, Effect::InputOutput, "", "");
+        let reads = |w: &mut World| {
+            Vec::from_iter((0..100).map(|_| {
+                w.k.now += 10_000_000;
+                make(w, 1, nr::PREAD64, &[5], 1).0
+            }))
+        };
+        assert!(reads(w).iter().all(|it| *it == Before::Proceed));
+        w.k.disarm_trigger(any);
+        arm(w, Effect::InputOutput, "", "read");
+        assert!(reads(w).contains(&Before::Fail(errno::EIO)));
+        make(w, 1, nr::FSYNC, &[5], 0);
+        let expected = [
+            "open state x1",
+            "read state x200",
+            "truncate state > write state x1",
+            "truncate state x1",
+            "write state > flush state x1",
+        ];
+        assert_eq!(sites(w), expected);
+    });
+}

@@ -19,7 +19,7 @@ pub enum Effect {
     Freeze,
     /// Holds the thread at the site.
     Hold,
-    /// The operation fails with `EIO`. Sends never fail.
+    /// The operation fails with `EIO`, an `accept` with `ENFILE`, and a `connect` with `EADDRNOTAVAIL`. Sends never fail.
     InputOutput,
     /// The operation fails with `ENOSPC`. Only those that need space fail.
     NoSpace,
@@ -32,6 +32,12 @@ impl Effect {
             Effect::InputOutput => Some(errno::EIO),
             Effect::NoSpace => Some(errno::ENOSPC),
         }
+    }
+
+    /// Linux gives these errors of sockets before it touches the queue or the network, so nothing else changes.
+    fn error_of(self, verb: Verb) -> Option<i64> {
+        let of_sockets = [(Verb::Accept, errno::ENFILE), (Verb::Connect, errno::EADDRNOTAVAIL)];
+        self.error().map(|usual| of_sockets.iter().find(|it| it.0 == verb).map_or(usual, |it| it.1))
     }
 
     fn applies_to(self, verb: Verb) -> bool {
@@ -66,6 +72,17 @@ impl Trigger {
     /// For [`super::request::ARM`].
     pub fn to_bytes(&self) -> [u8; Trigger::LEN] {
         pack([self.mean, u64::from(self.caller) << 8 | self.effect as u64], [&self.after, &self.before])
+    }
+
+    /// Whether it draws its site. A plain `read` or `open` does, because the next one is nearly always the same.
+    fn is_random(&self) -> bool {
+        let Operation { verb, name } = self.before;
+        let is_any_file = [Verb::Read, Verb::Open].contains(&verb) && name.is_none() && self.caller == 0;
+        self.after.verb == Verb::None && (verb == Verb::None || is_any_file)
+    }
+
+    fn draws_from(&self, verb: Verb) -> bool {
+        if self.before.verb == Verb::None { !verb.is_input() } else { verb == self.before.verb }
     }
 
     pub(super) fn from_bytes(bytes: &[u8; Trigger::LEN]) -> Trigger {
@@ -165,7 +182,8 @@ impl Kernel {
         let Some(slot) = self.points.slots.iter().position(|slot| slot.state == State::Free) else {
             return errno::EAGAIN;
         };
-        let (since, competition) = (self.now, self.points.sites.competition(node));
+        let (since, competition) =
+            (self.now, self.points.sites.competition(node, |verb| trigger.draws_from(verb)));
         self.points.slots[slot] =
             Slot { state: State::Armed, node: node as u8, since, competition, trigger, ..Slot::FREE };
         slot as i64
@@ -200,15 +218,17 @@ impl Kernel {
                 continue;
             }
             let Trigger { effect, after, before, caller, mean } = slot.trigger;
-            let (fires, afterwards) = match (after.verb, before.verb) {
-                (Verb::None, Verb::None) => {
+            let (fires, afterwards) = match (slot.trigger.is_random(), before.verb) {
+                (true, _) if !slot.trigger.draws_from(site.operation.verb) => continue,
+                (true, _) => {
                     // The chance grows with the wait, in case the regular sites of the past no longer come.
                     let overdue = ((self.now - slot.since) / mean.max(1)).min(1000);
                     let gap = (self.now - last.max(slot.since)).saturating_mul(1 + overdue * overdue);
                     let chance = self.points.sites.chance(place, gap, mean, slot.competition);
                     let random = self.streams.threads(node as u8);
                     let fires = random.below(CERTAIN) < chance;
-                    (fires, fires && effect.error().is_none() && random.below(AFTERWARDS) == 0)
+                    let may_wait = effect.error().is_none() && before.verb == Verb::None;
+                    (fires, fires && may_wait && random.below(AFTERWARDS) == 0)
                 }
                 (_, Verb::None) => (after.matches(&site.operation), true),
                 _ => {
@@ -220,7 +240,7 @@ impl Kernel {
                 self.trail().waiting = index as u8 + 1;
             } else if fires {
                 self.fire_trigger(index, previous, site.operation);
-                return effect.error().map_or(Before::Held, Before::Fail);
+                return effect.error_of(site.operation.verb).map_or(Before::Held, Before::Fail);
             }
         }
         Before::Proceed

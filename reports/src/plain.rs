@@ -66,6 +66,8 @@ const WORDS: &[(&str, &str)] = &[
     ("revision-went-back", "a revision that went back"),
     ("out-of-bounds", "a count that the additions do not explain"),
     ("commit-went-back", "a commit index that went back"),
+    ("committed-old-term", "a leader that committed an entry of an older term"),
+    ("diverged-commits", "nodes that committed different entries"),
     ("leader-behind", "a leader that lacks committed entries"),
     ("not-a-prefix", "a crash that kept a later write and lost an earlier one"),
     ("changed-after-crash", "a value that changed by itself after a crash"),

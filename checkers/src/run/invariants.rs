@@ -25,6 +25,8 @@ const NAME: &str = "invariants";
 /// - `term-went-back`, `commit-went-back`: neither falls in one `life` of a node, as one `source` sees it in one `file`. A
 ///   node never leads in a lower term than it has led in;
 /// - `leader-behind`: a leader's `last` index is at least any `commit` index of an earlier term;
+/// - `committed-old-term`: a node that has led in a term raises its `commit` in that term only to entries of that term;
+/// - `diverged-commits`: `commit_term` is the same at one `commit` index, and no lower at a higher one;
 /// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`, if that is of one `digest_kind`, or
 ///   of two that agree elsewhere.
 ///
@@ -112,9 +114,48 @@ impl<'a> Found<'a> {
         }
     }
 
+    /// Raft's rule of its Figure 8: a majority that holds an entry of an older term can still lose it.
+    fn commits_of_leaders(&mut self, states: &[&State<'a>]) {
+        let mut lowest = BTreeMap::new();
+        for state in states {
+            let (Some(life), Some(term), Some(commit)) =
+                (known(state.life), state.term_as_leader(), known(state.commit))
+            else {
+                continue;
+            };
+            let before = lowest.entry((state.stream(), life, term)).or_insert(commit);
+            *before = commit.min(*before);
+            if let Some(older) = known(state.commit_term).filter(|older| *older < term && commit > *before) {
+                let text = format!(
+                    "{} led in term {term}, and raised its commit index from {before} to {commit}, an entry of term {older}.",
+                    state.who()
+                );
+                self.add("committed-old-term", state, text);
+            }
+        }
+    }
+
+    fn committed_terms(&mut self, states: &[&State<'a>]) {
+        let entries = states
+            .iter()
+            .filter_map(|state| Some((known(state.commit).zip(known(state.commit_term))?, *state)));
+        let entries = BTreeMap::from_iter(entries.rev());
+        for (((low, of_low), one), ((high, of_high), other)) in entries.iter().zip(entries.iter().skip(1)) {
+            if low == high || of_low > of_high {
+                let text = format!(
+                    "{} had committed index {low} of term {of_low}, and {} index {high} of term {of_high}.",
+                    one.who(),
+                    other.who()
+                );
+                self.add("diverged-commits", if one.note.time > other.note.time { one } else { other }, text);
+            }
+        }
+    }
+
     fn across_nodes(&mut self, states: &[&State<'a>], kinds: &Kinds<'a>) {
         self.leaders(states);
         self.completeness(states);
+        self.committed_terms(states);
         self.digests(states, kinds);
     }
 
@@ -214,6 +255,7 @@ impl Check for Invariants {
         let is_described = sources.iter().any(|source| source.described.is_some());
         for states in groups.values() {
             found.within_lives(states, is_described);
+            found.commits_of_leaders(states);
             let trusted = &states[..states.partition_point(|state| state.note.time < amnesia)];
             for role in BTreeSet::from_iter(trusted.iter().map(|state| state.apart.unwrap_or_default())) {
                 let is_compared = |state: &&State<'_>| ["", role].contains(&state.apart.unwrap_or_default());
@@ -225,7 +267,7 @@ impl Check for Invariants {
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
 
         let anomalies = found.violations.into_iter().map(|(kind, (mut text, note))| {
-            if has_roles && !kind.ends_with("went-back") {
+            if has_roles && !kind.ends_with("went-back") && kind != "committed-old-term" {
                 text +=
                     " If some roles are separate clusters, give the `state` of each its own `cluster: NAME`.";
             }
@@ -269,6 +311,7 @@ mod tests {
         leads: bool,
         /// Term, commit, last, applied and digest.
         numbers: [u64; 5],
+        commit_term: u64,
     }
 
     /// The twin by definition: the invariants that a state breaks together with an earlier one.
@@ -282,7 +325,19 @@ mod tests {
         let behind = |leads, term, last, earlier, commit| {
             leads && 0 < earlier && earlier < term && 0 < last && last < commit
         };
+        let entries_differ = |x: &State, y: &State| {
+            0 < x.numbers[1]
+                && x.numbers[1] <= y.numbers[1]
+                && 0 < y.commit_term
+                && y.commit_term < x.commit_term
+        };
+        let same_reign = same_life && a.leads && b.leads && term_a == term_b;
         let rules = [
+            (
+                "committed-old-term",
+                same_reign && 0 < commit_a && commit_a < commit_b && (1..term_b).contains(&b.commit_term),
+            ),
+            ("diverged-commits", trusted && (entries_differ(a, b) || entries_differ(b, a))),
             ("two-leaders", both_lead && term_a == term_b && a.node != b.node),
             ("term-went-back", (same_life || both_lead && a.node == b.node) && 0 < term_b && term_b < term_a),
             ("commit-went-back", same_life && 0 < commit_b && commit_b < commit_a),
@@ -300,7 +355,7 @@ mod tests {
     #[test]
     fn random_states_break_the_invariants_of_the_definition() {
         let (mut random, mut seen) = (Random::new(3), BTreeSet::new());
-        for _ in 0..4000 {
+        for _ in 0..20_000 {
             let harmed = random.below(12);
             let (mut script, mut states) = (Script::new().fault(harmed, 1, "truncate", &["n0"]), Vec::new());
             let mut expected = BTreeSet::new();
@@ -311,6 +366,7 @@ mod tests {
                     group: group / 4,
                     life,
                     leads: leads == 1,
+                    commit_term: random.below(3),
                     numbers: [4, 4, 4, 6, 2].map(|most| random.below(most)),
                 };
                 expected.extend(states.iter().flat_map(|earlier| broken(earlier, &state, time < harmed)));
@@ -322,6 +378,7 @@ mod tests {
                     ("leads", json!(state.leads)),
                     ("term", json!(term)),
                     ("commit", json!(commit)),
+                    ("commit_term", json!(state.commit_term)),
                     ("last", json!(last)),
                     ("applied", json!(applied)),
                     ("digest", json!(format!("d{digest}"))),
@@ -333,7 +390,7 @@ mod tests {
             assert_eq!(found, expected, "{states:#?}, harmed at {harmed}");
             seen.extend(expected);
         }
-        assert_eq!(seen.len(), 5);
+        assert_eq!(seen.len(), 7);
     }
 
     #[test]

@@ -120,6 +120,8 @@ notes! {
         /// Set only if it leads.
         leads: Option<bool>,
         commit: Option<u64>,
+        /// The term of the entry at `commit`.
+        commit_term: Option<u64>,
         last: Option<u64>,
         applied: Option<u64>,
         digest: Option<&'a str>,

@@ -21,14 +21,14 @@ use super::system::RoleDefinition;
 use super::template::Template;
 
 /// What a source can give.
-const FIELDS: [&str; 7] = ["term", "role", "commit", "last", "applied", "digest", "group"];
+const FIELDS: [&str; 8] = ["term", "role", "commit", "commit_term", "last", "applied", "digest", "group"];
 /// The roles that lead, in lower case.
 const LEADING: [&str; 6] = ["leader", "leading", "stateleader", "primary", "master", "true"];
 const PAUSE: Duration = Duration::from_millis(100);
 const HTTP_PATIENCE: Duration = Duration::from_secs(1);
 
 section! {
-    /// Where a node shows its `term`, `role`, `commit`, `last` and `applied` index, `digest` and `group`.
+    /// Where a node shows its `term`, `role`, `commit`, `last` and `applied` index, `commit_term`, `digest` and `group`.
     #[derive(Clone, Debug, Default)]
     #[non_exhaustive]
     pub struct StateKeys as "State" {
@@ -80,7 +80,8 @@ impl StateOf {
 
     /// Fails unless every field is known and serves an invariant.
     pub fn validate(&self) -> Result<(), String> {
-        const NEEDS: [(&str, &str); 5] = [
+        const NEEDS: [(&str, &str); 6] = [
+            ("commit_term", "commit"),
             ("role", "term"),
             ("last", "role"),
             ("digest", "applied"),
@@ -107,15 +108,16 @@ impl StateOf {
 fn state(field: impl Fn(&str) -> Option<String>) -> State {
     let field = |name: &str| field(name).filter(|text| !text.trim().is_empty());
     let mut unreadable = None;
-    let [term, commit, last, applied] = ["term", "commit", "last", "applied"].map(|name| {
-        let text = field(name)?;
-        let number = text.trim().parse::<i128>().ok();
-        if number.is_none() {
-            unreadable = Some(format!("`{name}` must be a whole number, not `{}`", one_line(&text)));
-        }
-        // Logs that count from 0 report -1 while they are empty.
-        number.map(|number| u64::try_from(number).unwrap_or(0))
-    });
+    let [term, commit, commit_term, last, applied] = ["term", "commit", "commit_term", "last", "applied"]
+        .map(|name| {
+            let text = field(name)?;
+            let number = text.trim().parse::<i128>().ok();
+            if number.is_none() {
+                unreadable = Some(format!("`{name}` must be a whole number, not `{}`", one_line(&text)));
+            }
+            // Logs that count from 0 report -1 while they are empty.
+            number.map(|number| u64::try_from(number).unwrap_or(0))
+        });
     let role = field("role").map(|role| one_line(&role.trim().to_lowercase()));
     let leads = role.as_deref().filter(|role| LEADING.contains(role)).map(|_| true);
     let group = field("group").unwrap_or_default();
@@ -125,6 +127,7 @@ fn state(field: impl Fn(&str) -> Option<String>) -> State {
         role,
         leads,
         commit,
+        commit_term,
         last,
         applied,
         digest: field("digest"),

@@ -28,6 +28,7 @@ struct Reply {
     term: u64,
     durable_term: Option<u64>,
     commit: u64,
+    commit_term: Option<u64>,
     last_index: u64,
 }
 
@@ -71,13 +72,15 @@ impl Inside for Statuses {
             let digest = hash.as_str().map_or_else(|| hash.to_string(), str::to_owned);
             return Ok(vec![State { applied: Some(applied), digest: Some(digest), ..State::default() }]);
         }
-        let Reply { role, term, durable_term, commit, last_index } = get(node, path, via).await?;
+        let Reply { role, term, durable_term, commit, commit_term, last_index } =
+            get(node, path, via).await?;
         // A single node leads before its term is on the disk.
         let leads = (role == "leader" && durable_term == Some(term)).then_some(true);
         Ok(vec![State {
             term: Some(term),
             leads,
             commit: Some(commit),
+            commit_term,
             last: Some(last_index),
             ..State::default()
         }])

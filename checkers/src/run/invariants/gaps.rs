@@ -88,8 +88,10 @@ pub(super) fn of<'a>(
 impl<'a> Source<'a> {
     /// Its numbers that were never above 0, and the others.
     fn zeros(&self) -> (Vec<&str>, Vec<&str>) {
-        let numbers =
-            self.fields.iter().filter(|field| ["term", "commit", "last", "applied"].contains(field));
+        let numbers = self
+            .fields
+            .iter()
+            .filter(|field| ["term", "commit", "commit_term", "last", "applied"].contains(field));
         numbers.partition(|field| self.seen.iter().all(|report| report.number(field).is_none()))
     }
 

@@ -29,6 +29,8 @@ pub struct State {
     /// Set only if it leads.
     pub leads: Option<bool>,
     pub commit: Option<u64>,
+    /// The term of the entry at `commit`.
+    pub commit_term: Option<u64>,
     /// The index at which its log ends.
     pub last: Option<u64>,
     /// The index of which `digest` is the state.
@@ -49,6 +51,8 @@ impl State {
         (self.term, self.leads, &self.digest, &self.unreadable) == (before.term, before.leads, &None, &None)
             && self.commit >= before.commit
             && self.last >= before.last
+            && self.commit_term == before.commit_term
+            && (self.leads.is_none() || self.commit_term.is_none() || self.commit_term == self.term)
     }
 }
 
@@ -224,6 +228,7 @@ impl Watcher {
         let numbers = [
             ("term", state.term),
             ("commit index", state.commit),
+            ("committed term", state.commit_term),
             ("last index", state.last),
             ("applied index", state.applied),
         ];
@@ -243,6 +248,7 @@ impl Watcher {
             role: state.role.as_deref(),
             leads: state.leads,
             commit: state.commit,
+            commit_term: state.commit_term,
             last: state.last,
             applied: state.applied,
             digest: state.digest.as_deref(),

@@ -20,6 +20,8 @@ pub struct Status {
     pub durable_term: Term,
     pub leader: Option<NodeId>,
     pub commit: Index,
+    /// The term of the entry at `commit`.
+    pub commit_term: Option<Term>,
     pub applied: Index,
     pub last_index: Index,
     /// Who has a vote by this node's log, committed or not.
@@ -51,6 +53,7 @@ impl Status {
             durable_term: core.durable_term(),
             leader: core.leader(),
             commit: core.commit(),
+            commit_term: core.log().term_at(core.commit()),
             applied: store.applied(),
             last_index: core.log().last_index(),
             members: membership.voters.iter().copied().collect(),

@@ -39,7 +39,8 @@ const OVERDUE_MAX: u64 = 10_000_000;
 const GENTLE_PAUSES: (u64, u64) = (2_000_000, 1_000_000_000);
 
 /// The row of an operation that was not sent.
-pub(crate) const NO_CONNECTION: &str = "no-connection";
+#[doc(hidden)]
+pub const NO_CONNECTION: &str = "no-connection";
 
 /// Everything that workers share.
 #[derive(Clone, Debug)]

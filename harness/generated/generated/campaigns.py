@@ -14,6 +14,8 @@ class Fault:
     #: Options for a system with roles, and for a plain one.
     aimed: Map = field(default_factory=dict)
     plain: Map = field(default_factory=dict)
+    #: Whether it has something to affect only when the database has started again.
+    at_start: bool = False
 
 
 WITH_ROLES = "roles images compose"
@@ -25,6 +27,8 @@ SIMULATED = Fault({**WRITES, "provider": "simulated"}, {"on": "db"}, {"on": "n1"
 DISK_ERROR = Fault({**WRITES, "form": WITH_ROLES}, {"on": "db", "bounded": False})
 # Nothing survives these faults, so they hit a cache.
 CACHE = {"form": "roles", "apps": "3", "language": "c", "cache": "yes"}
+#: Calls that change nothing, each with a role that makes it.
+INPUT_CALLS = {"read journal": "db", "open journal": "db", "accept": "db", "connect": "app"}
 LOCAL = {"provider": "local"}
 
 #: A name may go on after a slash, to tell two uses of a fault apart.
@@ -81,6 +85,14 @@ FAULTS: dict[str, Fault] = {
     "failpoint-error": Fault(
         {**SIMULATED.limits, "form": WITH_ROLES}, DISK_ERROR.aimed
     ),
+    **{
+        f"failpoint-error/{call.split()[0]}": Fault(
+            {**SIMULATED.limits, **TRAFFIC, "form": WITH_ROLES, "slow": "none"},
+            {"on": role, "bounded": False, "before": call, "times": 1},
+            at_start=True,
+        )
+        for call, role in INPUT_CALLS.items()
+    },
     "threads": SIMULATED,
     "membership": Fault(
         {"form": "roles", "apps": "3", "membership": "yes", "sync": "fsync"},
@@ -129,6 +141,12 @@ def draw_campaign(dice: Dice, project: Project) -> None:
         campaign["workloads"] = [{dice["workload"]: WORKLOADS[dice["workload"]]}]
     if dice["workload"] == "isolation":
         campaign["concurrency"] = 4
+    if FAULTS[dice["fault"]].at_start:
+        campaign["schedule"] = [
+            {"at": "1s", "for": "200ms", "fault": {"kill": {"on": "db"}}},
+            {"at": "1100ms", "for": "2s", "fault": campaign["faults"][0]},
+        ]
+        campaign["faults"] = ["none"]
     if not is_brief:
         add_schedule(dice, campaign)
         add_amendment(dice, campaign)

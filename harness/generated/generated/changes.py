@@ -94,6 +94,7 @@ def add_a_group(dice: Dice, project: Project) -> None:
 def forget_the_commit(dice: Dice, project: Project) -> None:
     for role in each_role(project, "state"):
         role["state"]["fields"].pop("commit", None)
+        role["state"]["fields"].pop("commit_term", None)
 
 
 def write_trouble_as_a_pattern(dice: Dice, project: Project) -> None:

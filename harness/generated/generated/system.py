@@ -6,7 +6,7 @@ from .project import Map, Project, outside
 PYTHON = ["/usr/bin/python3", "-S"]
 SELF = "127.0.0.1:7000"
 LOG_PATTERN = r"became (?P<role>\w+) at term (?P<term>\d+), commit (?P<commit>\d+),"
-FIELDS = ("term", "commit", "last", "digest")
+FIELDS = ("term", "commit", "commit_term", "last", "digest")
 
 
 def draw_system(dice: Dice) -> Project:
@@ -276,6 +276,9 @@ def add_trimmings(dice: Dice, project: Project) -> None:
         )
     if dice["trial"] == "hunt" and dice.one_in("refuses", 5):
         top["refuses"] = {"clock": "it trusts its clock"}
+    needs_no_crash = dice["twist"] in ("loses", "forgets-at-a-stop")
+    if dice["trial"] == "hunt" and needs_no_crash and dice.one_in("only-stops", 4):
+        project.vary("leave_out")["always"] = ["crashes"]
     if dice.one_in("vary", 3):
         project.vary("options")["copy"] = [dice["copy"], "write", "sendfile"]
         project.vary("leave_out")["copy=sendfile"] = ["slow-disk"]

@@ -75,6 +75,22 @@ TWISTS: dict[str, Twist] = {
     ),
     "loses-later": Twist(TICKETS, {**LOSES, "when": "later"}, weight=3),
     "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
+    "forgets-at-a-stop": Twist(
+        {**KEPT, "trial": "hunt", "only-stops": "yes"},
+        {"bug": "forgets", "in": "db"},
+        needs="stop",
+        weight=1,
+    ),
+    "ignores-read-errors": Twist(
+        {
+            **KEPT,
+            "trial": "campaign",
+            "fault": "failpoint-error/read failpoint-error/open",
+        },
+        {"bug": "ignores-errors", "in": "db"},
+        needs="kill",
+        weight=1,
+    ),
     "no-flush": Twist(
         {**KEPT, "trial": "campaign hunt"},
         {"bug": "no-flush", "in": "db"},
@@ -288,6 +304,11 @@ TWISTS: dict[str, Twist] = {
         {**MEMBERS, "state": "http"},
         {"bug": "diverges", "in": "member"},
         hide=changes.remove("state"),
+    ),
+    "commits-old-entry": Twist(
+        {**MEMBERS, "state": "http"},
+        {"bug": "commits-old-entry", "in": "member"},
+        weight=1,
     ),
     # Careless tests of a broken system
     **{

@@ -92,6 +92,7 @@ pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
     print_problems(summary);
     print_notices(summary);
     print_unreached(summary);
+    summary.report.tried.sentence().iter().for_each(|line| note(line));
     harm_lines(&summary.report.harms).iter().for_each(|line| say(line));
     summary.report.doubts.iter().for_each(|doubt| say(&doubt.reason));
     match summary.kept_going {

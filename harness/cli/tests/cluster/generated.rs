@@ -28,7 +28,10 @@ const GATE: [(&str, &str, &str); 6] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 45] = [
+const NIGHTLY: [(&str, &str, &str); 48] = [
+    ("read_errors", "1-2", "twist=ignores-read-errors members=none"),
+    ("old_entries_are_committed", "1", "twist=commits-old-entry fault=none"),
+    ("stops_without_crashes", "1", "twist=forgets-at-a-stop trial=hunt members=none apps=0 shrinks=no"),
     ("logs_begin_anew", "1", "twist=two-leaders-after-restart rotation=at-start"),
     ("terms_are_0", "1", "twist=no-terms"),
     ("twins_never_run", "1", "twist=twins-never-run twin-restart=always members=none"),

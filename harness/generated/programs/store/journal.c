@@ -51,7 +51,7 @@ static void *flush_now_and_then(void *unused) {
 
 void open_journal(void (*replay)(long now, const char *request)) {
     FILE *file = fopen("journal", "r");
-    if (!file && errno != ENOENT) die("reading the journal");
+    if (!file && errno != ENOENT && !sabotaged("ignores-errors")) die("reading the journal");
     char *line = NULL, *text, *request;
     size_t size;
     if (file && !sabotaged("forgets")) {
@@ -61,7 +61,7 @@ void open_journal(void (*replay)(long now, const char *request)) {
             long now = strtol(text, &request, 10);
             replay(now, request);
         }
-        if (ferror(file)) die("reading the journal");
+        if (ferror(file) && !sabotaged("ignores-errors")) die("reading the journal");
     }
     rewrite_journal();
     if (is("sync", "lazy")) in_thread(flush_now_and_then, NULL);

@@ -15,9 +15,11 @@ static long shown_term(void) { return sabotaged("no-terms") ? 0 : term; }
 static char *page(void) {
     char *text;
     pthread_mutex_lock(&turn);
-    int length =
-        asprintf(&text, "{\"raft\":{\"state\":\"%s\",\"term\":%ld,\"commit\":%ld,\"last\":%ld,\"digest\":\"%lx\"}}",
-                 leads ? "leader" : "follower", shown_term(), term, term, digest());
+    int length = asprintf(&text,
+                          "{\"raft\":{\"state\":\"%s\",\"term\":%ld,\"commit\":%ld,\"commit_term\":%ld,\"last\":%ld,"
+                          "\"digest\":\"%lx\"}}",
+                          leads ? "leader" : "follower", shown_term(), term,
+                          term - (leads && term > 1 && sabotaged("commits-old-entry")), term, digest());
     pthread_mutex_unlock(&turn);
     if (length < 0) die("memory");
     return text;

@@ -77,6 +77,8 @@ pub(crate) struct Lab<'a> {
     pub parallel: usize,
     pub pace: Pace,
     pub budget: Budget,
+    /// The processor time of all its runs.
+    pub spent: Duration,
     /// The processor time of the cheapest run so far.
     cheapest: Option<Duration>,
     /// What the runs so far have in common.
@@ -103,6 +105,7 @@ impl<'a> Lab<'a> {
             parallel: 1,
             pace: Pace::default(),
             budget: Budget::default(),
+            spent: Duration::ZERO,
             cheapest: None,
             siblings: Siblings::default(),
             runs: 0,
@@ -242,6 +245,7 @@ impl<'a> Lab<'a> {
         } = ended;
         self.pace.add(&result, took);
         self.budget.charge(cpu);
+        self.spent += cpu;
         self.cheapest = Some(self.cheapest.map_or(cpu, |it| it.min(cpu)));
         // A small run seldom makes every `sometimes` true, and has judged the other properties all the same.
         if let Some(check) = result.checks.get_mut(Properties::default().name()).filter(|_| have_others_held)

@@ -1,5 +1,6 @@
 //! Executes one run of a search, and stops it if it takes too long.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -49,6 +50,8 @@ pub(crate) struct Runner<'a> {
     pub trace: TraceLevel,
     /// Whether a live checker ends a run at its first anomaly. In a simulation it would change the run.
     pub stops_on_anomaly: bool,
+    /// If a hunt wants to learn from the run: the sites whose functions it knows.
+    pub named_sites: Option<Arc<BTreeSet<String>>>,
 }
 
 /// A run that has ended.
@@ -72,6 +75,7 @@ impl<'a> Runner<'a> {
             required_faults: RequiredFaults::Any,
             trace: TraceLevel::Nothing,
             stops_on_anomaly: false,
+            named_sites: None,
         }
     }
 
@@ -84,7 +88,8 @@ impl<'a> Runner<'a> {
 
     fn job(&self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<Job> {
         let job = Job::new(self.registry, plan, self.stops_on_anomaly, dir, self.provider.clone())?
-            .with_trace_level(self.trace);
+            .with_trace_level(self.trace)
+            .with_survey(self.named_sites.clone());
         Ok(match &self.required_faults {
             RequiredFaults::Any => job.with_any_faults(),
             RequiredFaults::AllBut(optional) => job.with_optional_faults(optional),

@@ -1,7 +1,7 @@
 //! One run of a hunt, with the repetitions that confirm what it shows first.
 
 use std::cell::{Cell, RefCell, RefMut};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,22 +13,20 @@ use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Stop, lack_of_room};
 use squall_facts::Reason;
-use squall_history::{History, SCHEMA_VERSION};
-use squall_reports::hunt::{AssertionRuns, NoticeKind};
+use squall_history::SCHEMA_VERSION;
+use squall_reports::hunt::{Notice, NoticeKind};
 use squall_reports::{Results, RunOutcome, RunResult};
-use squall_simulated::SiteCount;
 use squall_simulated::internal::Snapshots;
 
 use super::cause::{cause, cause_of_run};
 use super::causes::{Causes, assign};
-use super::features::Features;
+use super::extras::Extras;
 use super::groups::{Example, Groups};
 use super::guide::Pick;
-use super::mishaps::{self, Mishaps};
+use super::mishaps;
+use super::observed::{Observed, observe};
 use crate::experiment::{Ended, Failure, FailureId, HUNG, Lab, Pace, Place, Runner, Slots};
-use crate::run::logs::mix;
 use crate::run::signature::{Symptom, has_only_lines, symptoms};
-use crate::run::sometimes::Sometimes;
 use crate::run::stored::history;
 
 /// The folder, inside the hunt's, for runs that are discarded.
@@ -37,8 +35,10 @@ pub(super) const SCRATCH: &str = ".tries";
 const REPETITIONS: u32 = 3;
 /// The time that a repetition gets beyond the usual limit, because stopping it would lose a finding.
 const REPETITION_GRACE: Duration = Duration::from_secs(60);
-/// Examples of warnings cost a repetition each. Of the runs that take this long, only one in so many is repeated for that.
-const COSTLY: (Duration, u64) = (Duration::from_secs(5), 10);
+/// The processor time that examples of warnings, and experiments on causes, get before the search has earned any.
+const CREDITS: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(20));
+/// About so many runs settle a cause.
+const RUNS_OF_EXPERIMENT: u32 = 6;
 
 /// What all runs share.
 pub(super) struct Shared<'a> {
@@ -57,8 +57,11 @@ pub(super) struct Shared<'a> {
     pub active: RefCell<HashMap<u64, Active>>,
     /// The seeds of the runs that were dropped because the search ended.
     pub unfinished: RefCell<Vec<u64>>,
-    /// The costly runs that must end before another is repeated for a warning.
-    pub warning_pause: Cell<u64>,
+    pub for_warnings: Extras,
+    /// The sites whose functions need not be looked up again.
+    pub named_sites: RefCell<Arc<BTreeSet<String>>>,
+    /// `None` if measured times must not change the findings.
+    pub for_causes: Option<Extras>,
     /// The started clusters that runs share.
     pub starts: RefCell<Slots>,
 }
@@ -99,20 +102,9 @@ pub(super) struct Attempt {
     pub has_hung: bool,
     /// The real time of the first execution.
     pub took: Duration,
-}
-
-/// What was read from a run's folder.
-#[derive(Default)]
-pub(super) struct Observed {
-    pub symptoms: Vec<Symptom>,
-    pub assertions: Vec<AssertionRuns>,
-    pub sometimes: Sometimes,
-    pub mishaps: Mishaps,
-    pub reasons: Vec<Reason>,
-    pub features: Features,
-    pub sites: Vec<(String, u64)>,
-    /// Its log, if it failed.
-    history: Option<Arc<History>>,
+    /// The processor time of the first execution, and that of its repetitions and experiments.
+    pub cpu: Duration,
+    pub further_cpu: Duration,
 }
 
 /// A run whose files are in the hunt's folder.
@@ -146,6 +138,7 @@ impl Shared<'_> {
         };
 
         self.active.borrow_mut().remove(&number);
+        self.for_causes.iter().chain([&self.for_warnings]).for_each(|it| it.earn(cpu));
         observed.mishaps.add_reasons(&reasons);
 
         let cut_short =
@@ -154,7 +147,7 @@ impl Shared<'_> {
             if observed.sometimes.is_only_doubt {
                 run.outcome = RunOutcome::Pass;
             }
-            self.add_cause(&pick, &run, &mut observed, (took, cpu)).await?;
+            let further_cpu = self.add_cause(&pick, &run, &mut observed, (took, cpu)).await?;
             self.look_past_known(&mut run, &mut observed, &reasons);
             // An error explains whatever the checks lack.
             observed.reasons = if run.outcome == RunOutcome::Unknown { reasons } else { Vec::new() };
@@ -169,12 +162,26 @@ impl Shared<'_> {
                 not_kept: None,
                 has_hung: false,
                 took,
+                cpu,
+                further_cpu,
             };
             self.confirm(&mut attempt).await?.then_some(attempt)
         } else if has_hung {
             (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
             let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
-            Some(Attempt { pick, run, observed, naming, example_of, kept, not_kept: None, has_hung, took })
+            Some(Attempt {
+                pick,
+                run,
+                observed,
+                naming,
+                example_of,
+                kept,
+                not_kept: None,
+                has_hung,
+                took,
+                cpu,
+                further_cpu: Duration::ZERO,
+            })
         } else {
             None
         };
@@ -194,7 +201,7 @@ impl Shared<'_> {
         halt: &Stop,
         number: u64,
     ) -> anyhow::Result<Ended<Observed>> {
-        let start = match pick.recipe.shares_start() {
+        let start = match pick.shares_start {
             true => self.starts.borrow_mut().take_for_start(&pick.plan)?,
             false => None,
         };
@@ -207,17 +214,18 @@ impl Shared<'_> {
     }
 
     /// Adds to the signatures of a simulated failure which faults it needs, if it is not the first with its symptom.
+    /// Returns the processor time of that.
     async fn add_cause(
         &self,
         pick: &Pick,
         run: &RunResult,
         observed: &mut Observed,
         (took, cpu): (Duration, Duration),
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<Duration> {
         let history = observed.history.take().filter(|_| self.provider.runs_in_simulator());
         let Some((history, symptom)) = history.zip(observed.symptoms.first().map(|it| it.signature.clone()))
         else {
-            return Ok(());
+            return Ok(Duration::ZERO);
         };
         let wanted = FailureId::any_of(vec![symptom.clone()]);
         let mut lab = Lab::new(self.runner(&self.stop), wanted, &self.dir.join(SCRATCH))?;
@@ -225,10 +233,19 @@ impl Shared<'_> {
         let failure = Failure { plan: pick.plan.clone(), result: run.clone(), history };
         // A line without `@needs:` covers every cause, so no experiment could change the result.
         let is_listed = |suffix: &str| self.groups().known.has(&format!("{symptom}{suffix}"));
-        let suffix =
-            assign(&self.causes, &mut lab, (failure, cpu), |it| is_listed(it) && !is_listed("")).await?;
+        let is_known = |suffix: &str| is_listed(suffix) && !is_listed("");
+        let unasked = self
+            .for_causes
+            .as_ref()
+            .is_some_and(|it| !it.afford(cpu * RUNS_OF_EXPERIMENT, CREDITS.1))
+            .then(|| self.causes.borrow().likeliest(&symptom, &failure.history, is_known));
+        let suffix = match unasked.flatten() {
+            Some(suffix) => suffix,
+            None => assign(&self.causes, &mut lab, (failure, cpu), is_known).await?,
+        };
         observed.symptoms.iter_mut().for_each(|symptom| symptom.signature += &suffix);
-        Ok(())
+        self.for_causes.iter().for_each(|it| it.spend(lab.spent));
+        Ok(lab.spent)
     }
 
     /// A known finding must not hide an unclear failure, nor a known line in a log give a verdict to a run that would have none.
@@ -296,13 +313,16 @@ impl Shared<'_> {
                 && repetitions.len() < REPETITIONS as usize
                 && !self.stop.is_stopped()
             {
-                let observed = self.discarded(&attempt.pick, None, until, false).await?.seen;
+                let Ended { seen: observed, cpu, .. } =
+                    self.discarded(&attempt.pick, None, until, false).await?;
+                attempt.further_cpu += cpu;
                 repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
             }
             attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
             return Ok(true);
         }
         let run = self.stored(&attempt.pick, until).await;
+        attempt.further_cpu += run.as_ref().map_or(Duration::ZERO, |it| it.cpu);
         let run = match run {
             Ok(Ended { result: run, .. }) if self.stop.is_stopped() && run.hash.is_none() => {
                 remove(&folder)?;
@@ -334,13 +354,16 @@ impl Shared<'_> {
 
     /// Whether a run is to be the example of a notice. That is free if it `is_kept` anyway.
     fn claim_notices(&self, groups: &mut Groups, attempt: &Attempt, is_kept: bool) -> bool {
-        let is_costly = !is_kept && attempt.took > COSTLY.0;
-        let pause = self.warning_pause.get();
-        let all = attempt.observed.mishaps.notices.iter();
-        let worthy = all.filter(|it| !is_costly || pause == 0 || it.kind != NoticeKind::Warning);
+        let is_free = is_kept || !self.provider.is_deterministic();
+        let is_worthy = |notice: &&Notice| {
+            // Nearly every run has some injection without effect.
+            let credit = if notice.topic.is_some() { Duration::ZERO } else { CREDITS.0 };
+            is_free || notice.kind != NoticeKind::Warning || self.for_warnings.afford(attempt.cpu, credit)
+        };
+        let worthy = attempt.observed.mishaps.notices.iter().filter(is_worthy);
         let claimed = worthy.filter(|it| groups.claim(Example::of_notice(it), &mishaps::key(it))).count();
-        if is_costly {
-            self.warning_pause.set(if claimed > 0 { COSTLY.1 } else { pause.saturating_sub(1) });
+        if claimed > 0 && !is_free {
+            self.for_warnings.spend(attempt.cpu);
         }
         claimed > 0
     }
@@ -368,7 +391,8 @@ impl Shared<'_> {
             }
             observed
         };
-        self.runner(stop).try_out(&pick.plan, place, limit, look)?.await
+        let named_sites = Some(self.named_sites.borrow().clone());
+        Runner { named_sites, ..self.runner(stop) }.try_out(&pick.plan, place, limit, look)?.await
     }
 
     async fn stored(&self, pick: &Pick, (stop, limit): (&Stop, Duration)) -> anyhow::Result<Ended> {
@@ -382,21 +406,6 @@ impl Shared<'_> {
 fn why_it_ended(dir: &Path, run: &RunResult) -> String {
     let error = history(dir).ok().and_then(|history| squall_campaign::internal::error_of_run(&history, dir));
     squall_reports::text::shorten(error.as_ref().unwrap_or(&run.reason), 400)
-}
-
-fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
-    let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
-    let history = history(dir).ok();
-    observed.mishaps = Mishaps::of(history.as_ref().unwrap_or(&History::default()), run);
-    observed.history = observed.symptoms.first().and(history).map(Arc::new);
-    observed.assertions = super::assertions::of_run(dir, run);
-    observed.sometimes = Sometimes::of(dir, run);
-    if with_features {
-        observed.features = Features::of(dir);
-        observed.sites = SiteCount::of(dir).into_iter().map(|site| (site.site, site.hits)).collect();
-        observed.features.seen.extend(observed.sites.iter().map(|site| mix(3, site.0.as_bytes())));
-    }
-    observed
 }
 
 /// Removes a folder if it exists.

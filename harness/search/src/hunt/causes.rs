@@ -137,6 +137,20 @@ impl Causes {
         }
     }
 
+    /// The suffix of a run for which there is no time to experiment. `None` if it is the first, or if any cause of its symptom
+    /// `is_known`, because the hunt's result may then depend on the answer.
+    pub fn likeliest(
+        &self,
+        symptom: &str,
+        history: &History,
+        is_known: impl Fn(&str) -> bool,
+    ) -> Option<String> {
+        let causes = self.all.get(symptom).filter(|all| !all.iter().any(|it| is_known(&it.suffix)))?;
+        let kinds = kinds_of(history);
+        let fitting = causes.iter().find(|it| it.is_measured && it.harms.is_subset(&kinds));
+        Some(fitting.map_or(String::new(), |it| it.suffix.clone()))
+    }
+
     /// The finding of a run that fits none. Without an experiment it is the plain symptom, which no known cause hides.
     fn untold(&mut self, symptom: &str) -> Belongs {
         let experiments = self.experiments.entry(symptom.to_owned()).or_default();

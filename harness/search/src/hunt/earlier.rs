@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 
 use squall_campaign::{Refused, home};
 use squall_engine::Error;
-use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking};
+use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking, Tried};
 
 use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
-use super::mishaps;
 use super::record::{MANIFEST, REPORT, Record, State};
 use super::verdict::blind::add_test;
 use super::verdict::doubts_about_runs;
+use super::{coverage, mishaps};
 
 /// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
 const DEPTH: usize = 4;
@@ -61,13 +61,18 @@ fn read(dir: &Path) -> anyhow::Result<Record> {
 pub(super) struct Inheritance {
     state: State,
     findings: Vec<Finding>,
+    tried: Tried,
 }
 
 impl Inheritance {
     pub fn of(hunts: &[PathBuf]) -> anyhow::Result<Inheritance> {
         let mut all = Inheritance::default();
+        // The hunts of one shard come one after the other.
+        let mut ages = BTreeMap::new();
         for dir in hunts.iter().rev().take(INHERITED_MAX) {
             let record = read(dir)?;
+            let age = ages.entry(record.report.shard).and_modify(|age| *age += 1).or_insert(1);
+            coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
                 match all.findings.iter_mut().find(|finding| finding.signature == signature) {
                     Some(same) => same.first_seen = first_seen.min(same.first_seen.clone()),
@@ -92,7 +97,7 @@ impl Inheritance {
 
     /// Gives it to a hunt that has no runs yet.
     pub fn pass_to(self, record: &mut Record) {
-        (record.state, record.report.findings) = (self.state, self.findings);
+        (record.state, record.report.findings, record.report.tried) = (self.state, self.findings, self.tried);
     }
 }
 
@@ -100,7 +105,8 @@ impl Inheritance {
 fn absorb(state: &mut State, other: State) {
     state.seeds.merge(&other.seeds);
     state.corpus.merge(other.corpus);
-    state.sites.merge(other.sites);
+    state.shares.inherit(other.shares);
+    state.effects.inherit(other.effects);
     state.causes.merge(other.causes);
     for (signature, recipe) in other.examples {
         state.examples.entry(signature).or_insert(recipe);
@@ -255,6 +261,7 @@ fn add_totals(report: &mut HuntReport, other: &HuntReport) {
     report.failed += other.failed;
     report.unknown += other.unknown;
     report.broke += other.broke;
+    coverage::merge(&mut report.tried, other.tried.clone());
     super::assertions::count(report, &other.assertions);
     for (name, got) in &other.strategies {
         let own = report.strategies.entry(name.clone()).or_default();

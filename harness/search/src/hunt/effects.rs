@@ -49,6 +49,11 @@ impl Effects {
         self.begun.extend(planned(plan).map(|fault| key(plan, fault)));
     }
 
+    /// Lets the faults that had an effect in another hunt count as tried.
+    pub fn inherit(&mut self, other: Effects) {
+        self.begun.extend(other.begun.into_iter().filter(|key| !other.missed.contains_key(key)));
+    }
+
     /// How many of a plan's kinds of fault no run has had.
     pub fn untried(&self, plan: &RunPlan) -> usize {
         planned(plan).map(|fault| key(plan, fault)).collect::<BTreeSet<_>>().difference(&self.begun).count()

@@ -29,13 +29,10 @@ pub(super) struct Features {
 
 impl Features {
     /// Reads the run in `dir`. Unreadable files add no features.
-    pub fn of(dir: &Path) -> Features {
+    pub fn of(dir: &Path, history: &History) -> Features {
         let mut features = Features::default();
-        let history = read_log_file(&dir.join(LOG_FILE)).ok().map(|(history, _)| history);
-        if let Some(history) = &history {
-            features.add_states(history);
-            features.add_outcomes(history);
-        }
+        features.add_states(history);
+        features.add_outcomes(history);
         for log in entries(&dir.join("nodes")).iter().flat_map(|node| logs(node)) {
             let mut text = Vec::new();
             if File::open(log).and_then(|file| file.take(LOG_BYTES_MAX).read_to_end(&mut text)).is_ok() {
@@ -43,9 +40,7 @@ impl Features {
             }
         }
         // These come last, so that thousands of edges do not use up the limit of the others.
-        if let Some(history) = &history {
-            super::assertions::add_features(&mut features, history, dir);
-        }
+        super::assertions::add_features(&mut features, history, dir);
         features
     }
 

@@ -1,4 +1,4 @@
-//! Chooses the next seed of a hunt: it tries each kind of fault early, and skips settings that waste their runs.
+//! Chooses the next run of a hunt: the track whose turn it is, and a seed for it that wastes no time.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -7,9 +7,12 @@ use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_engine::seed::{Rng, Seed};
 
-use super::recipe::Recipe;
+use super::behaviour::Behaviour;
+use super::coverage::Coverage;
+use super::effects::planned;
+use super::recipe::{Recipe, takes_sites};
 use super::record::State;
-use super::space::Space;
+use super::space::{Scenario, Space, Track};
 use super::steering::settings;
 
 /// The number of candidates in a row that may be skipped.
@@ -17,10 +20,22 @@ const SKIPS_MAX: usize = 30;
 /// Among the first runs, every third is the one of the next seeds that has the most untried kinds of fault.
 const EARLY_RUNS: u64 = 60;
 const EARLY_EVERY: u64 = 3;
-const LOOK_AHEAD: usize = 24;
-/// A shared start hides the bugs of all other starts. So the first runs have their own, and then some of the rest.
+const LOOK_AHEAD: usize = 12;
+/// The share of such runs in the scenario `random`.
+const SHARE_OF_UNTRIED: f64 = 0.5;
+/// A shared start hides the bugs of all other starts. So the first runs have their own unless they are costly, and then
+/// some of the rest.
 const OWN_STARTS: u64 = 16;
 const OWN_START_EVERY: u64 = 8;
+const COSTLY_START_EVERY: u64 = 20;
+const RUNS_PER_START: u64 = 48;
+/// The scenarios that get more time while a new place has not met their fault, and how much more.
+const FOR_NEW_PLACES: [(Scenario, &str); 3] = [
+    (Scenario::Crashes, "failpoint-kill"),
+    (Scenario::Errors, "failpoint-error"),
+    (Scenario::Tears, "failpoint-torn-write"),
+];
+const NEW_PLACES_FACTOR: f64 = 2.5;
 
 /// A run that is about to start.
 #[derive(Clone, Debug)]
@@ -29,6 +44,9 @@ pub(super) struct Pick {
     pub plan: RunPlan,
     /// How it was chosen: `seed`, or `retry` for the example of an earlier finding.
     pub strategy: &'static str,
+    pub track: Option<Track>,
+    /// Whether other runs start their clusters as this one does.
+    pub shares_start: bool,
 }
 
 impl Pick {
@@ -47,12 +65,15 @@ impl Pick {
 
 pub(super) struct Guide<'a> {
     registry: &'a Registry,
-    space: &'a Space<'a>,
+    pub space: &'a Space<'a>,
+    /// The tracks that have not turned out to be impossible.
+    tracks: Vec<Track>,
+    first_seed: u64,
     guided: bool,
     can_branch: bool,
     /// The next seed to consider.
     seed: u64,
-    /// Later seeds that were picked out of turn.
+    /// Seeds that were picked, until their runs have ended.
     taken: Vec<u64>,
     picks: u64,
     rng: Rng,
@@ -74,6 +95,8 @@ impl<'a> Guide<'a> {
         Guide {
             registry,
             space,
+            tracks: if guided { space.tracks() } else { Vec::new() },
+            first_seed: seed,
             guided,
             can_branch,
             seed,
@@ -84,61 +107,128 @@ impl<'a> Guide<'a> {
         }
     }
 
-    pub fn next(&mut self, state: &mut State) -> Pick {
+    pub fn next(&mut self, state: &mut State, coverage: &Coverage) -> Pick {
         while let Some(recipe) = self.retries.pop_front() {
             if let Some(pick) = self.retry(recipe) {
                 return pick;
             }
         }
         self.picks += 1;
-        let is_early = self.guided && self.picks <= EARLY_RUNS && self.picks.is_multiple_of(EARLY_EVERY);
-        let pick = is_early
-            .then(|| self.with_untried_faults(state))
-            .flatten()
-            .unwrap_or_else(|| self.in_turn(state));
+        self.seed = self.free(self.seed, state);
+        let mut pick = loop {
+            let track = self.track(state, coverage);
+            match (self.best(track.as_ref(), state), track) {
+                (Some(pick), _) => break pick,
+                (None, track) => self.tracks.retain(|it| {
+                    track.as_ref().is_none_or(|gone| {
+                        (it.target, &it.role, it.scenario) != (gone.target, &gone.role, gone.scenario)
+                    })
+                }),
+            }
+        };
+        self.taken.retain(|seed| state.seeds.first_free(*seed) == *seed);
+        self.taken.push(pick.recipe.seed);
+        if let Some(fault) = planned(&pick.plan).find(|it| self.guided && takes_sites(it)) {
+            pick.recipe.sites = state.sites.weights(&state.spoilers, &coverage.factors(&fault.name));
+        }
+        pick.recipe.add_sites(&mut pick.plan);
         state.effects.begin(&pick.plan);
+        pick.track.iter().for_each(|track| state.shares.begin(track));
         pick
     }
 
-    fn in_turn(&mut self, state: &mut State) -> Pick {
-        let mut skips = 0;
-        loop {
-            let pick = self.fresh(self.seed, state);
-            self.seed = pick.recipe.seed.wrapping_add(1);
+    /// The track whose turn it is, among those of the next seed's target.
+    fn track(&self, state: &State, coverage: &Coverage) -> Option<Track> {
+        let target = self.space.target_of(self.seed);
+        let factor = |track: &Track| match FOR_NEW_PLACES.iter().find(|(it, _)| *it == track.scenario) {
+            Some((_, fault)) if coverage.has_new_gap(&track.role, fault) => NEW_PLACES_FACTOR,
+            _ => state.behaviours.get(&target).map_or(1.0, |it| it.worth(track)),
+        };
+        let own = self.tracks.iter().filter(|track| track.target == target);
+        state.shares.next(&Vec::from_iter(own.map(|track| (track, factor(track))))).cloned()
+    }
+
+    /// `None` if the track turns out to be impossible.
+    fn best(&mut self, track: Option<&Track>, state: &mut State) -> Option<Pick> {
+        let is_due = match track {
+            Some(track) => {
+                track.scenario == Scenario::Random && self.picks > 1 && self.rng.chance(SHARE_OF_UNTRIED)
+            }
+            None => self.guided && self.picks <= EARLY_RUNS && self.picks.is_multiple_of(EARLY_EVERY),
+        };
+        is_due
+            .then(|| self.with_untried_faults(track, state))
+            .flatten()
+            .or_else(|| self.in_turn(track, state))
+    }
+
+    fn in_turn(&mut self, track: Option<&Track>, state: &mut State) -> Option<Pick> {
+        let mut last = None;
+        for (tries, seed) in self.seeds(track, state, SKIPS_MAX + 1).into_iter().enumerate() {
+            let Some(pick) = self.fresh(seed, track, state) else {
+                if last.is_none() && tries >= self.space.cycle() {
+                    break;
+                }
+                continue;
+            };
             let chance = state.steering.skip_chance(&settings(&pick.plan, &pick.recipe.choices));
             let is_inert = state.effects.has_inert(&pick.plan, &self.space.asked);
-            if !self.guided || skips == SKIPS_MAX || !(is_inert || self.rng.chance(chance)) {
-                return pick;
+            if let Some(Pick { recipe: skipped, .. }) = last.replace(pick) {
+                state.seeds.insert(skipped.seed);
             }
-            state.seeds.insert(pick.recipe.seed);
-            skips += 1;
+            if !self.guided || !(is_inert || self.rng.chance(chance)) {
+                break;
+            }
         }
+        last
     }
 
-    fn with_untried_faults(&mut self, state: &State) -> Option<Pick> {
-        let after = |pick: &Pick| Some(self.fresh(pick.recipe.seed.wrapping_add(1), state));
-        let next = std::iter::successors(Some(self.fresh(self.seed, state)), after).take(LOOK_AHEAD);
+    fn with_untried_faults(&mut self, track: Option<&Track>, state: &State) -> Option<Pick> {
+        let next = self
+            .seeds(track, state, LOOK_AHEAD)
+            .into_iter()
+            .filter_map(|seed| self.fresh(seed, track, state));
         let untried = |pick: &Pick| state.effects.untried(&pick.plan);
-        let best =
-            next.filter(|pick| untried(pick) > 0).min_by_key(|pick| std::cmp::Reverse(untried(pick)))?;
-        self.taken.push(best.recipe.seed);
-        Some(best)
+        next.filter(|pick| untried(pick) > 0).min_by_key(|pick| std::cmp::Reverse(untried(pick)))
     }
 
-    /// The run of the first seed from `seed` on that no other run has had.
-    fn fresh(&self, mut seed: u64, state: &State) -> Pick {
+    /// The first seed from `seed` on that no other run has had.
+    fn free(&self, mut seed: u64, state: &State) -> u64 {
         while self.taken.contains(&state.seeds.first_free(seed)) {
             seed = state.seeds.first_free(seed).wrapping_add(1);
         }
-        let mut recipe = Recipe::fresh(state.seeds.first_free(seed));
-        if self.picks <= OWN_STARTS || self.picks.is_multiple_of(OWN_START_EVERY) {
-            recipe.start = Some(recipe.seed);
+        state.seeds.first_free(seed)
+    }
+
+    /// So many of the next free seeds, all of the track's target.
+    fn seeds(&self, track: Option<&Track>, state: &State, count: usize) -> Vec<u64> {
+        let all = std::iter::successors(Some(self.seed), |seed| Some(self.free(seed.wrapping_add(1), state)));
+        all.filter(|seed| track.is_none_or(|it| it.target == self.space.target_of(*seed)))
+            .take(count)
+            .collect()
+    }
+
+    fn fresh(&mut self, seed: u64, track: Option<&Track>, state: &State) -> Option<Pick> {
+        let (mut recipe, unknown) = (Recipe::fresh(seed), Behaviour::default());
+        let behaviour = state.behaviours.get(&self.space.target_of(seed)).unwrap_or(&unknown);
+        if let Some(track) = track {
+            recipe.choices = self.space.choices_for(seed, track, &behaviour.hints(track, &mut self.rng))?;
         }
-        if self.guided {
-            recipe.sites = state.sites.weights(&state.spoilers);
+        let is_costly = self.guided && behaviour.is_costly();
+        let shares_start = match is_costly {
+            true => !self.picks.is_multiple_of(COSTLY_START_EVERY),
+            // Whether the system is costly is not known yet, so the first start is kept in case it is.
+            false if self.guided && self.picks == 1 => true,
+            false => self.picks > OWN_STARTS && !self.picks.is_multiple_of(OWN_START_EVERY),
+        };
+        if !shares_start {
+            recipe.start = Some(seed);
+        } else if self.guided {
+            // Skipped seeds would use up a start before many runs have shared it.
+            recipe.start = Some(self.first_seed.wrapping_add(self.picks - self.picks % RUNS_PER_START));
         }
         let plan = recipe.build(self.space, false);
-        Pick { recipe, plan, strategy: "seed" }
+        Some(Pick { recipe, plan, strategy: "seed", track: track.cloned(), shares_start })
     }
 
     /// Builds a recipe, unless the run would be refused.
@@ -146,7 +236,7 @@ impl<'a> Guide<'a> {
         let plan = recipe.build(self.space, self.can_branch);
         squall_engine::run::check(&plan.spec(self.registry, PathBuf::new()).ok()?).ok()?;
         plan.check_feasible(self.registry).ok()?;
-        Some(Pick { recipe, plan, strategy: "retry" })
+        Some(Pick { recipe, plan, strategy: "retry", track: None, shares_start: false })
     }
 }
 
@@ -158,7 +248,6 @@ mod tests {
 
     use super::*;
     use crate::Fixed;
-    use crate::hunt::effects::planned;
 
     /// The seeds of the first 24 runs of a blind hunt of Raft KV, and the number of their kinds of fault.
     async fn picks(guided: bool, first: u64) -> (Vec<u64>, usize) {
@@ -167,7 +256,7 @@ mod tests {
         let space = Space::prepare(&registry, campaign, &Fixed::default()).await.unwrap();
         let mut state = State::default();
         let mut guide = Guide::new(&registry, &space, &state, (guided, true), first, Vec::new());
-        let picks: Vec<Pick> = (0..24).map(|_| guide.next(&mut state)).collect();
+        let picks: Vec<Pick> = (0..24).map(|_| guide.next(&mut state, &Coverage::default())).collect();
         let kinds: BTreeSet<_> =
             picks.iter().flat_map(|pick| planned(&pick.plan)).map(|fault| &fault.name).collect();
         (picks.iter().map(|pick| pick.plan.seed).collect(), kinds.len())

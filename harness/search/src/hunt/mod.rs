@@ -1,7 +1,7 @@
 //! Runs seed after seed, in parallel, and reports what fails.
 //!
-//! - `space` maps a seed to a run. `guide` chooses the next seed, which `effects`, `steering` and `sites` bias. The `corpus`
-//!   counts the `features` of runs.
+//! - `space` maps a seed to a run. `guide` chooses the next run: its scenario by `shares` and the system's `behaviour`, and its
+//!   seed by `effects`, `steering` and `sites`. `coverage` records what was tried, and the `corpus` counts the `features` of runs.
 //! - `search` is the loop, and `attempt` one run with its confirmation. A passing run leaves only one line.
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
 //! - `mishaps` counts what goes wrong without being a finding.
@@ -10,18 +10,23 @@
 
 mod assertions;
 mod attempt;
+mod behaviour;
 mod cause;
 mod causes;
 mod corpus;
+mod coverage;
 mod earlier;
 mod effects;
+mod extras;
 mod features;
 mod groups;
 mod guide;
 mod harms;
 mod known;
+mod layout;
 mod ledger;
 mod mishaps;
+mod observed;
 mod opinion;
 mod options;
 mod pool;
@@ -30,6 +35,7 @@ mod record;
 mod same_cause;
 mod search;
 mod seeds;
+mod shares;
 mod shrinker;
 mod sites;
 mod space;
@@ -56,6 +62,7 @@ use crate::SearchObserver;
 use crate::experiment::Slots;
 use attempt::Shared;
 use earlier::Inheritance;
+use extras::Extras;
 use groups::Groups;
 use guide::Guide;
 use known::Known;
@@ -228,7 +235,9 @@ impl<'a> Hunt<'a> {
             decisive: Cell::new(false),
             active: RefCell::default(),
             unfinished: RefCell::default(),
-            warning_pause: Cell::new(0),
+            named_sites: RefCell::default(),
+            for_causes: options.seeds.is_none().then(Extras::default),
+            for_warnings: Extras::default(),
             starts: RefCell::new(Slots::new(&record.dir.join(attempt::SCRATCH))),
         };
         let mut search = Search::new(&shared, guide, record, options, observer);
@@ -316,7 +325,11 @@ impl<'a> Hunt<'a> {
         let given = manifest["target"]["options"].as_object().into_iter().flatten();
         let same_target = manifest["target"]["name"] == now["target"]["name"]
             && given.into_iter().all(|(key, value)| now["target"]["options"][key] == *value);
-        if now == *manifest || record.state.first_manifest && !draw.choices.is_empty() && same_target {
+        let earlier = serde_json::to_value(self.space.draw_as_released(seed)).unwrap_or_default();
+        if now == *manifest
+            || earlier == *manifest
+            || record.state.first_manifest && !draw.choices.is_empty() && same_target
+        {
             return Ok(());
         }
         Err(Refused(format!(

@@ -50,11 +50,6 @@ impl Recipe {
         Recipe { id: seed, seed, start: Some(seed - seed % SEEDS_PER_START), draw: seed, ..Recipe::default() }
     }
 
-    /// Whether other seeds start their clusters as this one does.
-    pub fn shares_start(&self) -> bool {
-        self.start == Recipe::fresh(self.seed).start
-    }
-
     /// Builds the plan, and replaces the recipe's choices with all that were made.
     pub fn build(&mut self, space: &Space<'_>, can_branch: bool) -> RunPlan {
         let draw = space.draw_with(self.draw, &self.choices);
@@ -68,6 +63,13 @@ impl Recipe {
         let allowed = addable(&plan);
         self.steps.retain(|step| step.faults.iter().all(|fault| allowed.contains(fault)));
         plan.schedule.extend(self.steps.iter().cloned());
+        self.add_sites(&mut plan);
+        let branches = self.branches.iter().filter(|_| can_branch);
+        branches.fold(plan, |plan, &(millis, seed)| plan.branched(Duration::from_millis(millis), seed))
+    }
+
+    /// Gives the weights of sites to the plan's failpoints.
+    pub fn add_sites(&mut self, plan: &mut RunPlan) {
         let scheduled = plan.schedule.iter_mut().flat_map(|step| &mut step.faults);
         let takers: Vec<_> =
             plan.faults.iter_mut().chain(scheduled).filter(|fault| takes_sites(fault)).collect();
@@ -80,13 +82,11 @@ impl Recipe {
             }
             fault.options["sites"] = json!(self.sites);
         }
-        let branches = self.branches.iter().filter(|_| can_branch);
-        branches.fold(plan, |plan, &(millis, seed)| plan.branched(Duration::from_millis(millis), seed))
     }
 }
 
 /// Whether this fault has failpoints whose sites the user has left open.
-fn takes_sites(fault: &Choice) -> bool {
+pub(super) fn takes_sites(fault: &Choice) -> bool {
     Trait::TakesSites.is_of(&fault.name) && fault.options.get("sites").is_none()
 }
 

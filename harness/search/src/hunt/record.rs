@@ -18,11 +18,13 @@ use squall_history::SCHEMA_VERSION;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{HuntReport, junit, page};
 
+use super::behaviour::Behaviour;
 use super::causes::Causes;
 use super::corpus::Corpus;
 use super::effects::Effects;
 use super::recipe::Recipe;
 use super::seeds::Seeds;
+use super::shares::Shares;
 use super::sites::Sites;
 use super::space::Choices;
 use super::steering::Steering;
@@ -92,6 +94,9 @@ pub(super) struct State {
     /// The real time of each example run, by its folder.
     pub durations: BTreeMap<String, Duration>,
     pub effects: Effects,
+    pub shares: Shares,
+    /// By the index of their target.
+    pub behaviours: BTreeMap<usize, Behaviour>,
     pub causes: Causes,
     /// The digests of the description's keys in the latest execution.
     pub description: BTreeMap<String, u64>,

@@ -2,6 +2,7 @@
 
 mod afterwards;
 mod enter;
+mod learn;
 
 use std::collections::BTreeSet;
 use std::pin::Pin;
@@ -13,6 +14,7 @@ use squall_reports::RunResult;
 use squall_reports::hunt::{Doubt, Finding, Shrinking};
 
 use super::attempt::{Active, Attempt, SCRATCH, Shared, remove};
+use super::coverage::Coverage;
 use super::guide::Guide;
 use super::harms::Samples;
 use super::ledger;
@@ -60,6 +62,7 @@ pub(super) struct Search<'a> {
     offsets: (f64, f64),
     recent: Recent,
     samples: Samples,
+    coverage: Coverage,
     /// The findings that this execution has examined.
     examined: BTreeSet<String>,
     saved: Instant,
@@ -84,6 +87,7 @@ impl<'a> Search<'a> {
             guide,
             options,
             observer,
+            coverage: Coverage::after(&record.report.tried),
             record,
             tally,
             broke_drawn: 0,
@@ -218,7 +222,7 @@ impl<'a> Search<'a> {
     }
 
     fn start(&mut self, running: &mut Running<'a>, number: u64) {
-        let pick = self.guide.next(&mut self.record.state);
+        let pick = self.guide.next(&mut self.record.state, &self.coverage);
         let (shared, halt) = (self.shared, Stop::default());
         // In real time a run needs as long as its plan says, however fast the others were.
         let planned =
@@ -260,6 +264,7 @@ impl<'a> Search<'a> {
         ledger::sample(&mut self.record.report, self.record.state.corpus.features());
         self.saved = Instant::now();
         self.record.state.causes = self.shared.causes.borrow().clone();
+        self.coverage.write_to(&mut self.record.report.tried);
         self.record.save()
     }
 

@@ -5,15 +5,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use squall_campaign::campaign::RunPlan;
 
-use super::space::{Choices, special_settings};
+use super::space::{Choices, is_requested};
 
 /// The highest probability of skipping a run. Another bug may need the same settings as one that was found.
 const SKIP_MAX: f64 = 0.85;
 /// The weight, in runs, of the assumption that a setting is no worse than the average.
 const PRIOR_RUNS: f64 = 3.0;
-/// The runs that a special scenario gets at its full share, and the probability of skipping it afterwards. It tries one
-/// mechanism dozens of times in each run, so it finds its bugs early, whereas the other scenarios need many coincidences.
-const SPECIAL_TURN: (u64, f64) = (6, 0.75);
 
 /// The number of runs, and of wasted runs, overall and for each setting.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -25,7 +22,8 @@ pub(super) struct Steering {
 
 /// The settings of a run that steering tells apart. Faults are paired with the workload, because most findings need both.
 pub(super) fn settings(plan: &RunPlan, choices: &Choices) -> Vec<String> {
-    let drawn = choices.iter().map(|(name, value)| format!("{name}={value}"));
+    let drawn =
+        choices.iter().filter(|(name, _)| !is_requested(name)).map(|(name, value)| format!("{name}={value}"));
     let pairs = plan.faults.iter().map(|fault| format!("{} under {}", plan.workload.name, fault.name));
     let mut all: Vec<String> = drawn.chain(pairs).collect();
     all.push(format!("{} on {} nodes of {}", plan.workload.name, plan.nodes, plan.target.name));
@@ -49,11 +47,7 @@ impl Steering {
             let rate = (wasted + usual * PRIOR_RUNS) / (runs as f64 + PRIOR_RUNS);
             (rate - usual) / (1.0 - usual)
         };
-        let has_had_its_turn = special_settings()
-            .filter(|special| settings.contains(special))
-            .any(|special| self.settings.get(&special).is_some_and(|(runs, _)| *runs >= SPECIAL_TURN.0));
-        let least = if has_had_its_turn { SPECIAL_TURN.1 } else { 0.0 };
-        settings.iter().filter_map(|s| self.settings.get(s)).map(excess).fold(least, f64::max).min(SKIP_MAX)
+        settings.iter().filter_map(|s| self.settings.get(s)).map(excess).fold(0.0, f64::max).min(SKIP_MAX)
     }
 }
 
@@ -71,18 +65,5 @@ mod tests {
         }
         assert_eq!(steering.skip_chance(&of("watch")), SKIP_MAX);
         assert!(steering.skip_chance(&of("register")) < 0.01 && steering.skip_chance(&of("lock")) < 0.01);
-    }
-
-    #[test]
-    fn a_special_scenario_gives_way_after_its_first_runs() {
-        let of = |scenario: &str| vec![format!("scenario={scenario}")];
-        let mut steering = Steering::default();
-        for _ in 0..SPECIAL_TURN.0 {
-            assert_eq!(steering.skip_chance(&of("tears")), 0.0);
-            steering.add(of("tears"), 0.0);
-            steering.add(of("rotation"), 0.0);
-        }
-        let chances = ["tears", "rotation", "dense"].map(|scenario| steering.skip_chance(&of(scenario)));
-        assert_eq!(chances, [SPECIAL_TURN.1, 0.0, 0.0]);
     }
 }

@@ -4,7 +4,7 @@ use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
-use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Notice, Problem};
+use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Notice, Problem, Tried};
 
 use super::record::{PAGE, Record};
 use super::search::Found;
@@ -56,6 +56,8 @@ pub struct HuntSummary {
     harms: Vec<HarmResult>,
     /// The time that those runs took.
     harm_seconds: f64,
+    /// What has met which faults.
+    tried: Tried,
     /// The assertions of the Antithesis SDKs that no run reached or made true.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unreached: Vec<AssertionRuns>,
@@ -126,6 +128,7 @@ impl HuntSummary {
             warnings: report.all_warnings(),
             harms: report.harms.clone(),
             harm_seconds: report.harm_seconds,
+            tried: report.tried.clone(),
             unreached: report.unreached().cloned().collect(),
             kept_going,
             report,

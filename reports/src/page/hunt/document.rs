@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use squall_facts::Reason;
 
-use super::{Doubt, Evidence, HarmResult, Notice, SecondOpinion};
+use super::{Doubt, Evidence, HarmResult, Notice, SecondOpinion, Tried};
 use crate::RunOutcome;
 use crate::story::Story;
 
@@ -47,6 +47,8 @@ pub struct HuntReport {
     pub notices: Vec<Notice>,
     /// What each way of choosing a run has yielded.
     pub strategies: BTreeMap<String, Yield>,
+    /// What has met which faults, and what each scenario has cost.
+    pub tried: Tried,
     /// Progress over time, thinned out as the hunt gets longer.
     pub progress: Vec<Sample>,
     /// The assertions that programs reported through the Antithesis SDKs, in order of names.

@@ -11,6 +11,7 @@ mod notices;
 mod opinion;
 #[cfg(test)]
 mod tests;
+mod tried;
 
 use maud::{DOCTYPE, Markup, html};
 
@@ -26,6 +27,7 @@ pub use harms::{Harm, HarmResult, Reaction, TriedTest};
 pub use junit::junit;
 pub use notices::{Notice, NoticeKind};
 pub use opinion::SecondOpinion;
+pub use tried::{Effort, Exposure, Tried};
 
 /// Writes the page. `folder` is the hunt's folder, as the commands on the page name it.
 pub fn page(report: &HuntReport, folder: &str) -> String {
@@ -67,6 +69,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                     }
                     @if !report.assertions.is_empty() { (assertions::section(report)) }
                     @if !report.notices.is_empty() { (notices::section(report)) }
+                    @if !report.tried.roles.is_empty() { (tried::section(&report.tried)) }
                     (progress(report))
                     @if !report.problems.is_empty() { (problems(report)) }
                 }

@@ -1,5 +1,6 @@
 // The client of the servers in this folder. It speaks squall's client protocol for one process.
 #include <arpa/inet.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +8,8 @@
 #include <unistd.h>
 
 static char message[8192];
+// The bug of the variant `late-reply-repeated`: a request is sent again after 350 ms.
+static int is_impatient;
 
 // The text after a key of the message, or an empty one.
 static const char *after(const char *key) {
@@ -40,13 +43,16 @@ static void invoke(int server) {
     int reads = has("\"f\":\"read\"");
     char text[64];
     int len = sprintf(text, "%ld %ld\n", atol(after("\"key\":")), reads ? 0 : atol(after("\"value\":")));
-    len = write(server, text, len) == len ? read(server, text, sizeof text - 1) : -1;
+    int sent = write(server, text, len);
+    if (is_impatient && poll(&(struct pollfd){server, POLLIN, 0}, 1, 350) == 0) sent = write(server, text, len);
+    len = sent == len ? read(server, text, sizeof text - 1) : -1;
     if (len <= 0 || text[len - 1] != '\n') return reply("info", ",\"error\":\"connection lost\",\"closed\":true");
     sprintf(text, ",\"value\":%ld", atol(text));
     reply("ok", reads ? text : "");
 }
 
-int main(void) {
+int main(int argc, char **argv) {
+    is_impatient = argc > 1 && strcmp(argv[1], "late-reply-repeated") == 0;
     int server = -1;
     signal(SIGPIPE, SIG_IGN);
     setlinebuf(stdout);

@@ -1,5 +1,7 @@
 //! Small servers with one planted bug each, and sound ones beside them: races, and crashes between two file calls.
 
+mod guided;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -10,7 +12,7 @@ use crate::needs::python;
 use crate::support::{Done, finish, only_run, run, squall};
 
 /// The variants of the servers in this folder that have a bug.
-const BUGS: [&str; 17] = [
+const BUGS: [&str; 19] = [
     "race-plain",
     "race-computing",
     "race-between-locks",
@@ -28,6 +30,8 @@ const BUGS: [&str; 17] = [
     "crash-between-writes",
     "crash-after-truncate",
     "crash-after-unlink",
+    "read-error-ignored",
+    "late-reply-repeated",
 ];
 const SOUND: [&str; 6] =
     ["sound", "sound-rename", "sound-mmap", "sound-spin-lock", "go-sound", "sqlite-sound"];
@@ -37,6 +41,9 @@ const RUNS_WITHOUT_ALARM: &str = "30";
 
 pub fn gate() -> Vec<Test> {
     let tests = [
+        Test::new("a_hunt_tells_what_it_tried_and_adds_that_up", guided::what_was_tried_adds_up),
+        Test::new("a_hunt_delays_replies_by_the_clients_timeout", guided::replies_come_late),
+        Test::new("failpoints_fail_reads_and_accepts", guided::reads_and_accepts_fail),
         Test::new("a_failpoint_kills_between_two_calls", a_failpoint_kills_between_two_calls),
         Test::new("a_fault_without_effect_does_not_hide_a_fix", a_fault_without_effect_does_not_hide_a_fix)
             .nightly(),
@@ -96,7 +103,7 @@ impl Planted {
         let description = format!(
             "name: planted\nports: {{client: 7000}}\npromises: linearizable\nsupports: [counter.add, counter.read]\n\
              programs: [{{name: server, command: [{server}, '{{address}}', {variant}]}}]\nready: {{port: client}}\n\
-             client: {{command: ['{{dir}}/client'], per_process: true}}\n"
+             client: {{command: ['{{dir}}/client', {variant}], per_process: true}}\n"
         );
         std::fs::write(dir.path().join("target.yaml"), description).expect("a description");
         Planted(dir)

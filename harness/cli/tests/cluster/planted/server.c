@@ -141,7 +141,7 @@ static void recover(void) {
     // A killed predecessor may have left data that is not durable yet.
     must(fsync(file), "fsync");
     must(fsync(folder), "fsync");
-    must(pread(file, saved, sizeof saved, 0), "pread");
+    if (pread(file, saved, sizeof saved, 0) < 0 && !is("read-error-ignored")) err(1, "pread");
     for (int key = 0; key < KEYS; key++) latest[key] = sum(key);
     if (is("sound-mmap") || is("mmap-unflushed")) {
         mapped = mmap(NULL, sizeof saved, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);

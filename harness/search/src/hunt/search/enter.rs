@@ -7,25 +7,22 @@ use squall_engine::Error;
 use squall_engine::described::tries_crash_states;
 use squall_engine::losses::MayLose;
 use squall_facts::Warning;
+use squall_reports::RunOutcome;
 use squall_reports::hunt::{Doubt, Notice};
 use squall_reports::text::gist;
-use squall_reports::{RunOutcome, RunResult};
 
 use super::{Found, Search};
 use crate::hunt::attempt::Attempt;
 use crate::hunt::causes::symptom_of;
-use crate::hunt::effects::{effective, planned};
+use crate::hunt::effects::effective;
 use crate::hunt::features::last_failpoints;
 use crate::hunt::mishaps::{self, Mishaps};
 use crate::hunt::record::{Record, SeedLine};
-use crate::hunt::steering::settings;
 use crate::hunt::{assertions, ledger};
 use crate::run::logs::mix;
 
 /// A run counts as wasted if each of its findings has been seen this often.
 const SEEN_ENOUGH: u64 = 2;
-/// The share of such a run that is held against its settings. It is still checked for everything else, and bugs cluster.
-const WASTE_OF_REPEAT: f64 = 0.4;
 /// The number of settings whose starts are counted.
 const STARTS_MAX: usize = 1000;
 
@@ -74,6 +71,7 @@ impl Search<'_> {
         if let Some(why) = attempt.not_kept.take() {
             self.enter_lost_example(&attempt, why);
         }
+        self.learn(&attempt, line.outcome, line.outcome != RunOutcome::Pass && repeats_only);
         let (Record { report, state, .. }, Attempt { pick, run, observed, kept, .. }) =
             (&mut self.record, attempt);
         if line.outcome != RunOutcome::Error {
@@ -82,19 +80,7 @@ impl Search<'_> {
         if pick.is_fresh() {
             state.seeds.insert(pick.recipe.seed);
         }
-        let wasted = line.outcome != RunOutcome::Pass && repeats_only;
-        let share = if line.outcome == RunOutcome::Fail { WASTE_OF_REPEAT } else { 1.0 };
-        state.steering.add(
-            settings(&pick.plan, &pick.recipe.choices),
-            if wasted { share } else { starvation(&pick.plan, &run) },
-        );
-        let hit: Vec<_> =
-            observed.sites.iter().filter(|site| site.1 > 0).map(|site| site.0.clone()).collect();
-        if !hit.is_empty() {
-            state.spoilers.add(hit, f64::from(wasted));
-        }
         assertions::count(report, &observed.assertions);
-        state.sites.add(observed.sites);
         let got = report.strategies.entry(pick.strategy.to_owned()).or_default();
         let features = state.corpus.add(observed.features.seen);
         got.features += features;
@@ -212,13 +198,6 @@ impl Search<'_> {
         }
         (first, repeats_only)
     }
-}
-
-/// The share of a run without faults whose operations were never sent, because the clients waited for each other.
-fn starvation(plan: &RunPlan, run: &RunResult) -> f64 {
-    let (offered, started) = (run.operations.offered as f64, run.operations.started as f64);
-    let is_calm = planned(plan).all(|fault| fault.name == "threads");
-    if is_calm && started < offered / 2.0 { 1.0 - started / offered } else { 0.0 }
 }
 
 fn line(attempt: &Attempt, (seconds, cpu_seconds): (f64, f64)) -> SeedLine {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::str::FromStr;
 
 use serde_json::{Map, Value as Json};
 use squall_engine::seed::{Rng, Seed};
@@ -31,12 +32,30 @@ pub(super) struct Dice<'a> {
     seed: u64,
     attempt: u64,
     pinned: Option<&'a Choices>,
+    /// Whether the pinned choices are a few that the hunt asks for, and not all those of a stored run.
+    is_request: bool,
     pub made: Choices,
 }
 
 impl<'a> Dice<'a> {
     pub fn new(seed: u64, pinned: Option<&'a Choices>) -> Self {
-        Dice { seed, attempt: 0, pinned, made: Choices::new() }
+        Dice { seed, attempt: 0, pinned, is_request: false, made: Choices::new() }
+    }
+
+    pub fn for_request(seed: u64, requested: &'a Choices) -> Self {
+        Dice { is_request: true, ..Dice::new(seed, Some(requested)) }
+    }
+
+    /// The value of a choice that is never drawn, if it is pinned.
+    pub fn given<T: FromStr>(&mut self, name: &str) -> Option<T> {
+        let text = self.pinned?.get(name)?;
+        text.parse().ok().inspect(|_| _ = self.made.insert(name.to_owned(), text.clone()))
+    }
+
+    /// Whether to give up this attempt at a request, with this chance, in the hope of a better one.
+    pub fn prefers_another(&self, chance: f64) -> bool {
+        const CHOOSY_ATTEMPTS: u64 = 8;
+        self.is_request && self.attempt < CHOOSY_ATTEMPTS && self.rng("another").chance(chance)
     }
 
     /// Repeats `draw` with other random numbers until it succeeds. Only the choices of that attempt are recorded.
@@ -49,9 +68,10 @@ impl<'a> Dice<'a> {
         })
     }
 
-    /// Whether choices are pinned, but none of these.
+    /// Whether the draw repeats a stored run that has none of these choices.
     pub fn is_pinned_without(&self, names: &[&str]) -> bool {
         self.pinned
+            .filter(|_| !self.is_request)
             .is_some_and(|pinned| !pinned.is_empty() && !names.iter().any(|name| pinned.contains_key(*name)))
     }
 

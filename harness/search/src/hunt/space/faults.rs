@@ -34,6 +34,8 @@ pub(super) struct Faults<'a> {
     pub kinds: Vec<&'a Supported>,
     /// The faults that may fail file operations although the run has only one node.
     pub errors: Vec<&'a str>,
+    /// The kinds that the target survives, whatever its number of nodes.
+    pub allowed: Vec<&'a str>,
     /// The maintenance tasks of the scope.
     pub tasks: &'a [String],
     /// The faults that disturb what the run's first workload checks.
@@ -51,6 +53,18 @@ impl Faults<'_> {
         faults.map(|(name, weight)| (name, weight * u32::from(self.has(name))))
     }
 
+    pub fn allows(&self, name: &str) -> bool {
+        self.allowed.contains(&name)
+    }
+
+    /// Like [`Faults::among`], for a scenario that makes its faults fit a single node too.
+    pub fn allowed_among<const N: usize>(
+        &self,
+        faults: [(&'static str, u32); N],
+    ) -> [(&'static str, u32); N] {
+        faults.map(|(name, weight)| (name, weight * u32::from(self.allows(name))))
+    }
+
     fn favours(&self, name: &str) -> bool {
         self.favoured.iter().any(|favoured| favoured == name)
     }
@@ -65,7 +79,10 @@ impl Faults<'_> {
         }
         self.maintenance(plan, scenario, dice);
         plan.schedule = plan.schedule.drain(..).map(|step| self.scope.aim_step(step)).collect();
-        self.background(plan, scenario, dice);
+        // These two need the system's own pace.
+        if ![Scenario::Saturated, Scenario::Timeouts].contains(&scenario) {
+            self.background(plan, scenario, dice);
+        }
         if scenario == Scenario::Random {
             self.random(plan, dice);
         }
@@ -175,7 +192,7 @@ impl Faults<'_> {
     }
 
     fn background(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) {
-        let whole = plan.time_limit;
+        let (whole, has_peers) = (plan.time_limit, self.scope.nodes(plan.nodes).len() > 1);
         let mut slow = |name: &str, option: &str, times: &[(&str, u32)]| {
             let time = self.has(name).then(|| dice.pick(&format!("background.{name}"), times)).flatten();
             if let Some(time) = time.filter(|time| *time != "none") {
@@ -189,8 +206,11 @@ impl Faults<'_> {
             Scenario::Tears => slow("slow-disk", "delay", &[("none", 1), ("20ms", 3)]),
             _ => slow("slow-disk", "delay", &[("none", 6), ("3ms", 2), ("20ms", 2)]),
         }
-        if scenario != Scenario::Elections {
-            slow("delay", "mean", &[("none", 8), ("3ms", 1), ("20ms", 1)]);
+        match scenario {
+            Scenario::Elections => {}
+            // On slow links, later requests are already under way when one fails.
+            Scenario::Errors if has_peers => slow("delay", "mean", &[("none", 1), ("3ms", 1), ("20ms", 2)]),
+            _ => slow("delay", "mean", &[("none", 8), ("3ms", 1), ("20ms", 1)]),
         }
         let wrong = if self.favours("clock") { 0.35 } else { 0.05 };
         if self.has("clock") && dice.chance("background.clock", wrong) {

@@ -6,15 +6,23 @@
 use std::time::Duration;
 
 use squall_campaign::campaign::{Rate, RunPlan, Timing};
+use squall_engine::described::OWN;
 
 use super::dice::Dice;
 use super::fixed::Open;
+use super::request::{AFFORDABLE, BRIEF, SIZE, SUSTAINED};
 use super::scenario::Scenario;
+use super::steps::share;
+use super::{saturation, timeouts};
 
 /// Sizes of a cluster, with weights, unless the target declares its own.
 const NODES: [(u32, u32); 3] = [(1, 5), (3, 10), (5, 1)];
 /// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
 const OPERATIONS_OF_PART: u64 = 100;
+/// A brief run has this part of the usual length and operations.
+const BRIEF_DIVISOR: u64 = 4;
+/// The fewest operations of a run whose system cannot afford or sustain more.
+const OPERATIONS_MIN: u64 = 50;
 /// The most clients of a run. The simulation has addresses for a few more.
 const WORKERS_MAX: u32 = 120;
 
@@ -29,7 +37,7 @@ struct Sizes {
 }
 
 impl Sizes {
-    fn of(scenario: Scenario, timeouts: bool) -> Sizes {
+    fn of(scenario: Scenario, timeouts: bool, is_replicated: bool) -> Sizes {
         // The shortest run packs its operations so densely that they overlap.
         let random = Sizes {
             seconds: &[(2, 3), (6, 4), (12, 4), (24, 1)],
@@ -72,7 +80,20 @@ impl Sizes {
             }
             // Each of the four kinds of change gets its turn.
             (Scenario::Membership, _) => Sizes { seconds: &[(32, 1)], ..long },
-            (Scenario::Errors, _) => Sizes { seconds: &[(12, 2), (24, 1)], ..long },
+            (Scenario::Errors, _) if is_replicated => Sizes {
+                seconds: &[(12, 2), (24, 1)],
+                operations: &[(1200, 1), (3000, 2)],
+                clients: &[(4, 1), (10, 1)],
+            },
+            (Scenario::Errors | Scenario::Inputs, _) => Sizes { seconds: &[(12, 2), (24, 1)], ..long },
+            (Scenario::Timeouts, _) => {
+                Sizes { seconds: &[(12, 1), (24, 2)], clients: random.clients, ..long }
+            }
+            (Scenario::Saturated, _) => Sizes {
+                seconds: &[(1, 1)],
+                operations: &[(6000, 2), (12_000, 1)],
+                clients: &[(2, 1), (4, 3), (10, 2)],
+            },
             _ => long,
         }
     }
@@ -94,15 +115,30 @@ pub(super) fn draw(
     (scenario, timeouts): (Scenario, bool),
     dice: &mut Dice<'_>,
 ) -> Option<()> {
-    let sizes = Sizes::of(scenario, timeouts);
+    let sizes = Sizes::of(scenario, timeouts, nodes > 1);
+    let divisor = if dice.given::<String>(SIZE).is_some_and(|size| size == BRIEF) && open.has("time_limit") {
+        BRIEF_DIVISOR
+    } else {
+        1
+    };
     if open.has("time_limit") {
-        plan.time_limit = Duration::from_secs(dice.pick("seconds", sizes.seconds)?);
+        let seconds = dice.pick("seconds", sizes.seconds)?;
+        plan.time_limit =
+            Duration::from_secs((seconds / divisor).max(seconds.min(fewest_seconds(scenario, timeouts))));
+        if scenario == Scenario::Timeouts {
+            plan.time_limit =
+                plan.time_limit.max(timeouts::timeout(dice)? * if divisor == 1 { 6 } else { 2 });
+        }
     }
     if open.has("rate") {
-        let operations =
-            dice.pick("operations", sizes.operations)?.max(OPERATIONS_OF_PART * u64::from(parts));
-        let rate = operations as f64 / plan.time_limit.as_secs_f64();
-        plan.rate = Rate(Some(rate.ceil()));
+        let drawn =
+            (dice.pick("operations", sizes.operations)? / divisor).max(OPERATIONS_OF_PART * u64::from(parts));
+        let operations = drawn.min(most_operations(plan, dice).max(OPERATIONS_MIN * u64::from(parts)));
+        if scenario == Scenario::Saturated {
+            plan.time_limit = saturation::length(operations, dice)?;
+            plan.warm_up = share(plan.time_limit, 0.1);
+        }
+        plan.rate = Rate(Some((operations as f64 / plan.time_limit.as_secs_f64()).ceil()));
     }
     if open.has("concurrency") {
         // A single node gets more, because nothing is concurrent with too few clients.
@@ -124,4 +160,25 @@ pub(super) fn draw(
         plan.timing = Timing { on: ms(on), off: ms(off), min: ms(min), max: ms(max) };
     }
     Some(())
+}
+
+/// The length below which a scenario would not get through one of its rounds.
+fn fewest_seconds(scenario: Scenario, timeouts: bool) -> u64 {
+    match scenario {
+        _ if timeouts => 12,
+        Scenario::Takeovers | Scenario::Rotation | Scenario::Elections => 8,
+        Scenario::Random => 5,
+        Scenario::Races | Scenario::Dense => 1,
+        _ => 3,
+    }
+}
+
+/// A backlog that outlasts the recovery would convict an application of what is only overload.
+fn most_operations(plan: &RunPlan, dice: &mut Dice<'_>) -> u64 {
+    let time = (plan.time_limit / 2 + plan.recovery_limit / 4).as_secs();
+    let sustained = (plan.workload.name == OWN)
+        .then(|| dice.given::<u64>(SUSTAINED))
+        .flatten()
+        .map(|rate| rate.saturating_mul(time));
+    sustained.into_iter().chain(dice.given(AFFORDABLE)).min().unwrap_or(u64::MAX)
 }

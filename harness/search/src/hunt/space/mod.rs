@@ -5,15 +5,19 @@
 
 mod catalog;
 mod dice;
+mod errors;
 mod faults;
 mod fixed;
 mod load;
 mod quorums;
+mod request;
+mod saturation;
 mod scenario;
 mod scope;
 mod steps;
 mod storage;
 mod support;
+mod timeouts;
 mod workloads;
 
 #[cfg(test)]
@@ -33,7 +37,9 @@ use super::effects::planned;
 use crate::run::logs::mix;
 pub use dice::Choices;
 pub use fixed::Fixed;
-pub use scenario::special_settings;
+pub use request::{Hints, Track, is_requested};
+pub use scenario::Scenario;
+pub use scope::{ROLE, WHOLE};
 use support::{Support, Wishes};
 
 /// The target whose nodes speak Maelstrom's protocol. It accepts any operation, although a node implements only one
@@ -189,16 +195,60 @@ impl<'a> Space<'a> {
         (!added.is_empty()).then(|| format!("some runs also {}", added.join(", and ")))
     }
 
+    pub fn has_several_targets(&self) -> bool {
+        self.targets.len() > 1
+    }
+
+    /// The kinds of run among which a hunt can choose. There are none if the user has named the faults.
+    pub fn tracks(&self) -> Vec<Track> {
+        let is_open = self.wishes.open.has("faults") && !self.tries_crash_states();
+        let targets = self.targets.iter().enumerate().filter(|_| is_open);
+        targets.flat_map(|(index, target)| target.tracks(self.registry, index)).collect()
+    }
+
+    /// The index of the target and the combination that a seed gets.
+    fn base_of(&self, seed: u64) -> &(usize, RunPlan) {
+        &self.bases[(seed % self.bases.len() as u64) as usize]
+    }
+
+    pub fn target_of(&self, seed: u64) -> usize {
+        self.base_of(seed).0
+    }
+
+    /// The number of seeds after which their combinations repeat.
+    pub fn cycle(&self) -> usize {
+        self.bases.len()
+    }
+
+    /// The choices that make a seed of the track's target a run of that track, if it can be one.
+    pub fn choices_for(&self, seed: u64, track: &Track, hints: &Hints) -> Option<Choices> {
+        let base = RunPlan { seed, ..self.base_of(seed).1.clone() };
+        self.targets[track.target].complete(self.registry, &base, &self.wishes, &track.choices(hints))
+    }
+
+    /// The faults that a hunt can aim at a role with so many `replicas` in runs like this one.
+    pub fn drawable(&self, plan: &RunPlan, role: &str, replicas: usize) -> BTreeSet<&'static str> {
+        let own = self.targets.iter().find(|it| it.target.name == plan.target.name);
+        own.map(|it| it.drawable(plan, role, replicas)).unwrap_or_default()
+    }
+
     /// The run for `seed`. Consecutive seeds cycle through the targets, workloads and faults that the user named.
     pub fn draw(&self, seed: u64) -> Draw {
         self.draw_with(seed, &Choices::new())
+    }
+
+    /// The run that `seed` had in release 075cb26, whose hunts can be resumed.
+    pub fn draw_as_released(&self, seed: u64) -> RunPlan {
+        // A value that no choice has leaves it to the seed.
+        let choices = [dice::SPECIAL, ROLE, storage::CALM].map(|name| (name.to_owned(), String::new()));
+        self.draw_with(seed, &choices.into()).plan
     }
 
     /// Like [`Space::draw`], but the `pinned` choices keep their values where that is possible.
     pub fn draw_with(&self, seed: u64, pinned: &Choices) -> Draw {
         const NAME: &str = "combination";
         let kept = self.bases.iter().find(|(_, base)| pinned.get(NAME) == Some(&base.combination));
-        let (target, base) = kept.unwrap_or(&self.bases[(seed % self.bases.len() as u64) as usize]);
+        let (target, base) = kept.unwrap_or(self.base_of(seed));
         let seeded = RunPlan { seed, ..base.clone() };
         let mut draw = self.targets[*target].draw(self.registry, seeded, &self.wishes, pinned);
         draw.plan.name = format!("{}-seed{seed}", draw.plan.combination);

@@ -7,24 +7,27 @@
 use std::fmt;
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value as Json, json};
 use squall_campaign::campaign::{RunPlan, StepPlan};
 
 use super::dice::{Dice, SPECIAL};
 use super::faults::{Faults, thread_schedules};
-use super::steps::{rounds, step};
-use super::{quorums, storage};
+use super::request::{RESTARTS, SIZE};
+use super::steps::{rounds, share, step};
+use super::{errors, quorums, saturation, storage, timeouts};
 
 /// How long the same nodes keep crashing.
 const ROUND_OF_CRASHES: Duration = Duration::from_secs(6);
 /// The weight of all scenarios that are not special.
 const USUAL_WEIGHT: f64 = 19.0;
+/// The choice of whether a run has a scenario that release 075cb26 lacked, and the weight of all others.
+const RECENT: (&str, f64) = ("recent_scenario", 36.0);
 /// How long the cluster has to settle between two takeovers.
 const SETTLE: Duration = Duration::from_secs(2);
 
 /// The pattern of a run's faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Scenario {
+pub enum Scenario {
     /// A few kinds of faults at random times.
     Random,
     /// Nodes crash again and again, at failpoints if possible.
@@ -41,21 +44,40 @@ pub(super) enum Scenario {
     Elections,
     /// Like `Crashes`, with torn writes.
     Tears,
-    /// File operations of a single node fail.
+    /// File operations of one node fail, and it is restarted.
     Errors,
     /// Thousands of transactions contend for keys that live briefly, without any fault.
     Dense,
     /// The store is filled with thousands of keys before it crashes.
     Filled,
+    /// Clients send without a pause to a few objects, while threads are preempted.
+    Saturated,
+    /// Pauses and delays last just less or more than a timeout of the programs.
+    Timeouts,
+    /// Reads, opens, accepts or connects of one node fail.
+    Inputs,
 }
 
-/// The choices of the special scenarios, written as `NAME=VALUE`.
-pub fn special_settings() -> impl Iterator<Item = String> {
-    use Scenario::{Dense, Elections, Errors, Filled, Membership, Tears};
-    [Membership, Elections, Tears, Errors, Dense, Filled]
-        .into_iter()
-        .map(|it| format!("{}={it}", Scenario::CHOICE))
-}
+/// The shares of a guided hunt's time, in the order of their first runs: those that are cheap and find much come first.
+pub(super) const SHARES: [(Scenario, u32); 14] = [
+    (Scenario::Random, 12),
+    (Scenario::Crashes, 12),
+    (Scenario::Rotation, 14),
+    (Scenario::Saturated, 8),
+    (Scenario::Timeouts, 6),
+    (Scenario::Errors, 6),
+    (Scenario::Tears, 4),
+    (Scenario::Takeovers, 4),
+    (Scenario::Elections, 5),
+    (Scenario::Inputs, 3),
+    (Scenario::Races, 3),
+    (Scenario::Dense, 3),
+    (Scenario::Membership, 4),
+    (Scenario::Filled, 2),
+];
+
+/// Scenarios with their weights for plain seeds, which are 0 for those that a run cannot have.
+type Weights = Vec<(Scenario, u32)>;
 
 /// What a run's first workload needs of its scenario.
 #[derive(Clone, Copy, Debug)]
@@ -64,6 +86,8 @@ pub(super) struct Load {
     pub has_transactions: bool,
     /// Whether the hunt decides how many operations there are.
     pub has_rate: bool,
+    /// The same, also for the operations of an application.
+    pub can_saturate: bool,
 }
 
 impl fmt::Display for Scenario {
@@ -80,6 +104,9 @@ impl fmt::Display for Scenario {
             Scenario::Errors => "errors",
             Scenario::Dense => "dense",
             Scenario::Filled => "filled",
+            Scenario::Saturated => "saturated",
+            Scenario::Timeouts => "timeouts",
+            Scenario::Inputs => "inputs",
         })
     }
 }
@@ -88,10 +115,64 @@ impl Scenario {
     /// The name of the choice.
     pub const CHOICE: &str = "scenario";
 
-    /// Chooses among the scenarios that `faults` allow on this many replicas.
-    pub fn draw(faults: &Faults<'_>, nodes: usize, load: Load, dice: &mut Dice<'_>) -> Scenario {
-        let (timeouts, is_single) = (load.checks_timeouts, nodes == 1);
-        let special = [
+    /// Chooses among the scenarios that `faults` allow on this many replicas. `None` if the requested one is not among them.
+    pub(super) fn draw(
+        faults: &Faults<'_>,
+        nodes: usize,
+        load: Load,
+        dice: &mut Dice<'_>,
+    ) -> Option<Scenario> {
+        let [usual, special, recent] =
+            [Scenario::usual, Scenario::special, Scenario::recent].map(|of| of(faults, nodes, load));
+        let total = |all: &Weights| f64::from(all.iter().map(|(_, weight)| weight).sum::<u32>());
+        let of_special = if load.checks_timeouts { 0.0 } else { total(&special) };
+        if dice.given::<String>(SIZE).is_some() {
+            dice.chance(SPECIAL, 0.0);
+            let name: String = dice.given(Scenario::CHOICE)?;
+            let mut all = usual.iter().chain(special.iter().filter(|_| of_special > 0.0)).chain(&recent);
+            let (wanted, _) = all.find(|(it, weight)| *weight > 0 && it.to_string() == name)?;
+            return (!dice.prefers_another(wanted.misfit(load))).then_some(*wanted);
+        }
+        // Later scenarios replace a share of the other runs, so that the remaining seeds keep theirs.
+        let is_special = !dice.is_older() && dice.chance(SPECIAL, of_special / (of_special + USUAL_WEIGHT));
+        let is_recent = !dice.is_pinned_without(&[RECENT.0])
+            && dice.chance(RECENT.0, total(&recent) / (total(&recent) + RECENT.1));
+        dice.pick(
+            Scenario::CHOICE,
+            if is_recent {
+                &recent
+            } else if is_special {
+                &special
+            } else {
+                &usual
+            },
+        )
+    }
+
+    /// How badly a workload suits it, from 0 to 1. Leases and sessions need long outages, and gain little from anything else.
+    fn misfit(self, load: Load) -> f64 {
+        match (self, load.checks_timeouts) {
+            (Scenario::Takeovers, false) => 0.9,
+            (Scenario::Crashes | Scenario::Rotation, true) => 0.6,
+            _ => 0.0,
+        }
+    }
+
+    fn recent(faults: &Faults<'_>, nodes: usize, load: Load) -> Weights {
+        let has_errors = faults.errors.is_empty() && errors::suit(faults, nodes) && !load.checks_timeouts;
+        let only_stops = faults.has("stop") && !faults.has("kill");
+        vec![
+            (Scenario::Saturated, 3 * u32::from(load.can_saturate && !load.checks_timeouts)),
+            (Scenario::Timeouts, 2 * u32::from(timeouts::suit(faults))),
+            (Scenario::Errors, 2 * u32::from(has_errors)),
+            (Scenario::Inputs, u32::from(faults.allows("failpoint-error") && !load.checks_timeouts)),
+            (Scenario::Crashes, 8 * u32::from(only_stops)),
+        ]
+    }
+
+    fn special(faults: &Faults<'_>, nodes: usize, load: Load) -> Weights {
+        let is_single = nodes == 1;
+        vec![
             (Scenario::Membership, 4 * u32::from(faults.has("membership"))),
             (Scenario::Elections, 3 * u32::from(faults.has("topple") && faults.has("delay"))),
             (Scenario::Tears, if is_single { 6 } else { 3 } * u32::from(faults.has("torn-write"))),
@@ -101,32 +182,29 @@ impl Scenario {
                 Scenario::Filled,
                 if is_single { 3 } else { 1 } * u32::from(load.has_rate && faults.has("kill")),
             ),
-        ];
-        // They replace a share of the other runs, so that the remaining seeds keep theirs.
-        let weight = f64::from(special.iter().map(|(_, weight)| weight * u32::from(!timeouts)).sum::<u32>());
-        if !dice.is_older() && dice.chance(SPECIAL, weight / (weight + USUAL_WEIGHT)) {
-            return dice.pick(Scenario::CHOICE, &special).unwrap_or(Scenario::Random);
-        }
+        ]
+    }
+
+    fn usual(faults: &Faults<'_>, nodes: usize, load: Load) -> Weights {
         let crashes = faults.has("crash-loop") || faults.has("failpoint-kill");
         let replicated = nodes >= 3 && ["partition", "pause", "kill"].iter().any(|way| faults.has(way));
-        let [random, crashing, rotating, taking_over, racing] = match (nodes, timeouts) {
+        let [random, crashing, rotating, taking_over, racing] = match (nodes, load.checks_timeouts) {
             (..3, false) => [4, 9, 0, 0, 3],
             (..3, true) => [3, 1, 0, 0, 0],
             (_, false) => [5, 4, 8, 1, 1],
             (_, true) => [2, 1, 1, 6, 0],
         };
-        let weights = [
+        vec![
             (Scenario::Random, random),
             (Scenario::Crashes, crashing * u32::from(crashes)),
             (Scenario::Rotation, rotating * u32::from(replicated && faults.has("rotate"))),
             (Scenario::Takeovers, taking_over * u32::from(replicated)),
             (Scenario::Races, racing * u32::from(faults.has("threads"))),
-        ];
-        dice.pick(Scenario::CHOICE, &weights).unwrap_or(Scenario::Random)
+        ]
     }
 
     /// Lists the scenario among the choices of a run that could have no other.
-    pub fn record(self, dice: &mut Dice<'_>) -> Scenario {
+    pub(super) fn record(self, dice: &mut Dice<'_>) -> Scenario {
         dice.pick(Scenario::CHOICE, &[(self, 1)]).unwrap_or(self)
     }
 
@@ -140,13 +218,16 @@ impl Scenario {
     }
 
     /// Adds the scenario's own faults to the schedule.
-    pub fn schedule(self, faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    pub(super) fn schedule(self, faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
         match self {
             Scenario::Random | Scenario::Dense => Some(()),
             Scenario::Membership => quorums::membership(faults, plan, dice),
             Scenario::Elections => quorums::elections(plan, dice),
             Scenario::Tears => tears(faults, plan, dice),
-            Scenario::Errors => storage::errors(faults, plan, dice),
+            Scenario::Errors => errors::of_changes(faults, plan, dice),
+            Scenario::Inputs => errors::of_inputs(faults, plan, dice),
+            Scenario::Timeouts => timeouts::schedule(faults, plan, dice),
+            Scenario::Saturated => saturation::preempt(faults, plan, dice),
             Scenario::Filled => storage::late_crashes(faults, plan, dice),
             Scenario::Crashes => crashes(faults, plan, dice),
             Scenario::Rotation => rotation(faults, plan, dice),
@@ -160,18 +241,33 @@ impl Scenario {
 }
 
 fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
-    let sharp = faults.among([("failpoint-kill", 3), ("failpoint-power-loss", 1)]);
+    let is_requested = dice.given::<String>(SIZE).is_some();
+    let sharp = faults.among([("failpoint-kill", 3), ("failpoint-power-loss", if is_requested { 3 } else { 1 })]);
     let targets: Vec<&str> =
         ["one", "all"].into_iter().chain(faults.scope.knows_leader().then_some("leader")).collect();
+    if faults.has("stop") && (!faults.has("kill") || is_requested && dice.chance("crashes.graceful", 0.12)) {
+        let every = SETTLE.min(plan.time_limit);
+        let stop = step("stop", json!({ "targets": targets }), share(every, 0.25), share(every, 0.1));
+        plan.schedule.push(StepPlan { every: Some(every), ..stop });
+        return Some(());
+    }
     let (way, options) = match dice.pick("crashes.by", &sharp) {
         Some(way) => {
             let every = dice.pick("crashes.every", &[("300ms", 1), ("1s", 1)])?;
-            (way, json!({ "targets": targets, "every": every }))
+            (way, rationed(json!({ "targets": targets, "every": every }), dice))
         }
         None => ("crash-loop", json!({ "targets": targets, "life": "4s" })),
     };
     plan.schedule.push(rounds(step(way, options, Duration::ZERO, ROUND_OF_CRASHES), plan.time_limit));
     Some(())
+}
+
+/// The options of a failpoint, with fewer hits if restarts are expensive.
+fn rationed(mut options: Json, dice: &mut Dice<'_>) -> Json {
+    if let Some(times) = dice.given::<u32>(RESTARTS) {
+        options["times"] = times.into();
+    }
+    options
 }
 
 fn tears(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
@@ -184,7 +280,7 @@ fn tears(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option
     }
     options["every"] = dice.pick("tears.every", &[("300ms", 1), ("1s", 1)])?.into();
     plan.schedule.push(rounds(
-        step("failpoint-torn-write", options, Duration::ZERO, ROUND_OF_CRASHES),
+        step("failpoint-torn-write", rationed(options, dice), Duration::ZERO, ROUND_OF_CRASHES),
         plan.time_limit,
     ));
     Some(())

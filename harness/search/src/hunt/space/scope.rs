@@ -14,8 +14,8 @@ use super::dice::{Dice, set};
 use super::scenario::Scenario;
 
 /// The name of the choice, and its value for the whole cluster. No role can have that name.
-const ROLE: &str = "role";
-const WHOLE: &str = "all";
+pub const ROLE: &str = "role";
+pub const WHOLE: &str = "all";
 /// The weights of the whole cluster and of all roles together. Many bugs of applications need faults in two roles, or
 /// between them.
 const WEIGHTS: (u32, u32) = (2, 3);
@@ -24,7 +24,7 @@ const WHOLE_ROLE_CUT: f64 = 0.3;
 /// The option with which a partition cuts some nodes of a role from the other roles too.
 const FROM_OTHERS: &str = "from_others";
 /// From this many nodes on, a fault needs them for a majority, which is meant within a role.
-const QUORUM: u32 = 3;
+pub(super) const QUORUM: u32 = 3;
 
 /// Where the faults of a run strike.
 #[derive(Clone, Copy)]
@@ -56,15 +56,23 @@ impl<'a> Scope<'a> {
         }
         // Stored hunts may have runs from before roles were drawn, which must stay what they were.
         let is_older = dice.is_pinned_without(&[ROLE, Scenario::CHOICE]);
-        let size = |scope: &Scope<'_>| scope.role.map_or(0, |role| role.nodes.len() as u32);
-        let weight = |scope: &Scope<'_>| match scope.role {
-            None => WEIGHTS.0 * all.iter().map(size).sum::<u32>().max(1),
-            Some(_) => WEIGHTS.1 * size(scope) * u32::from(!is_older),
-        };
+        let weight = |scope: &Scope<'_>| scope.weight() * u32::from(scope.role.is_none() || !is_older);
         let weights: Vec<_> = all.iter().map(|scope| (scope.name(), weight(scope))).collect();
         let name = dice.pick(ROLE, &weights);
         let scope = all.iter().copied().find(|scope| Some(scope.name()) == name).unwrap_or(whole);
-        (scope, !is_older && (scope.role.is_some() || roles(target).len() == 1))
+        (scope, !is_older && scope.has_scenarios())
+    }
+
+    pub fn weight(self) -> u32 {
+        let size = |scope: Scope<'_>| scope.role.map_or(0, |role| role.nodes.len() as u32);
+        match self.role {
+            None => WEIGHTS.0 * Scope::all(self.target).into_iter().map(size).sum::<u32>().max(1),
+            Some(_) => WEIGHTS.1 * size(self),
+        }
+    }
+
+    pub fn has_scenarios(self) -> bool {
+        self.role.is_some() || roles(self.target).len() <= 1
     }
 
     pub fn name(self) -> &'a str {

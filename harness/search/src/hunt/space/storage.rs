@@ -9,47 +9,18 @@ use squall_facts::faults::Trait;
 
 use super::dice::{Dice, set};
 use super::faults::Faults;
+use super::saturation;
 use super::scenario::Scenario;
 use super::steps::{share, step};
 use super::workloads::Workloads;
 
-/// The faults that make file operations fail, with weights.
-pub(super) const ERRORS: [(&str, u32); 3] = [("failpoint-error", 4), ("disk-error", 2), ("disk-full", 1)];
-/// One round of errors, of which they take the first half.
-const ROUND_OF_ERRORS: Duration = Duration::from_secs(3);
-const DOWN: Duration = Duration::from_millis(200);
+pub(super) const DOWN: Duration = Duration::from_millis(200);
 /// The greatest age in `may_lose` that a run waits for, the share of the runs that do, and their time before and after it.
 const AGE_MAX: Duration = Duration::from_secs(600);
 const SHARE_OF_CALM: f64 = 0.35;
 const MARGIN: Duration = Duration::from_secs(2);
-
-/// Fails file operations of a single node. It is restarted after each round, as an operator would do with a store that has
-/// stopped writing, which also shows what never reached the disk.
-pub(super) fn errors(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
-    let way = dice.pick(
-        "errors.by",
-        &ERRORS.map(|(name, weight)| (name, weight * u32::from(faults.errors.contains(&name)))),
-    )?;
-    let restart = dice.pick("errors.restart", &faults.among([("kill", 2), ("power-loss", 1)]))?;
-    let mut options = json!({ "targets": ["all"], "bounded": false });
-    if way == "disk-error" {
-        options["calls"] =
-            json!(["write", "fsync", "create", "truncate", "fsync-folder", "rename", "remove"]);
-    }
-    let round = ROUND_OF_ERRORS.min(plan.time_limit);
-    for begin in
-        (0..plan.time_limit.as_millis() / round.as_millis().max(1)).map(|number| round * number as u32)
-    {
-        plan.schedule.push(step(way, options.clone(), begin, share(round, 0.5)));
-        plan.schedule.push(step(
-            restart,
-            json!({ "targets": ["all"] }),
-            begin + share(round, 0.8),
-            DOWN.min(share(round, 0.1)),
-        ));
-    }
-    Some(())
-}
+/// The choice of whether a run does.
+pub(super) const CALM: &str = "crash_after_calm";
 
 /// Crashes all nodes a few times, once they have had time to roll their logs and fill their tables.
 pub(super) fn late_crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
@@ -74,9 +45,8 @@ pub(super) fn crash_after_calm(
     plan: &mut RunPlan,
     dice: &mut Dice<'_>,
 ) -> bool {
-    const CHOICE: &str = "crash_after_calm";
     let Some(age) = may.within.filter(|age| *age <= AGE_MAX && faults.has(may.fault())) else { return false };
-    if dice.is_pinned_without(&[CHOICE]) || !dice.chance(CHOICE, SHARE_OF_CALM) {
+    if dice.is_pinned_without(&[CALM]) || !dice.chance(CALM, SHARE_OF_CALM) {
         return false;
     }
     let (at, operations) =
@@ -107,6 +77,7 @@ pub(super) fn keys(workloads: Workloads<'_>, plan: &mut RunPlan, scenario: Scena
         Scenario::Filled => {
             return workloads.adjust(&mut plan.workload, &["register", "prefix"], &json!({ "keys": 1000 }));
         }
+        Scenario::Saturated => return saturation::few_keys(workloads, plan, dice),
         Scenario::Dense => [1, 1, 3],
         _ if plan.time_limit.as_secs() <= 6 => [6, 1, 0],
         _ => return,

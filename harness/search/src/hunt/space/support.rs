@@ -9,22 +9,26 @@ use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
 use squall_campaign::internal::descriptions;
 use squall_campaign::{Refused, Registry};
 use squall_cluster::{Capability, Provider};
-use squall_engine::described::{client_nodes, roles};
+use squall_engine::described::{OWN, client_nodes, roles};
 use squall_engine::losses::{MayLose, PREFIX};
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
+use squall_facts::faults::{CRASHES, Trait};
 
 use super::catalog::{self, Catalog, Supported};
 use super::dice::{Choices, Dice, SPECIAL, plain};
 use super::faults::Faults;
 use super::fixed::{Fixed, Open};
-use super::scenario::{Load, Scenario};
-use super::scope::Scope;
+use super::request::{SIZE, Track};
+use super::scenario::{Load, SHARES, Scenario};
+use super::scope::{QUORUM, Scope, WHOLE};
 use super::workloads::{Candidate, Workloads};
-use super::{Draw, load, quorums, storage};
+use super::{Draw, errors, load, quorums, storage};
 
 /// Tries to find a possible run, first with the pinned choices and then without them.
 const ATTEMPTS: u64 = 16;
+/// The share of a scenario's time that its brief runs get.
+const SHARE_OF_BRIEF: f64 = 0.55;
 const WARM_UP: Duration = Duration::from_millis(500);
 
 /// What the user asked for, beside the plans.
@@ -155,6 +159,69 @@ impl Support {
         self.declared.left_out.iter().any(|out| out.name == name && out.when.as_ref().is_none_or(applies))
     }
 
+    fn survives(&self, fault: &Supported, target: &Choice) -> bool {
+        let is_crash = fault.harms().any(|harm| harm == "kill") && fault.harms().all(|harm| harm != "stop");
+        !fault.harms().chain(is_crash.then_some(CRASHES)).any(|harm| self.leaves_out(harm, target))
+    }
+
+    /// The faults that a hunt can aim at a role of a run that has so many `replicas`, or at all its nodes.
+    pub fn drawable(&self, plan: &RunPlan, role: &str, replicas: usize) -> BTreeSet<&'static str> {
+        let scope = self.scopes.get(role).or(self.scopes.values().next().filter(|_| self.scopes.len() == 1));
+        let is_drawn = |fault: &&Supported| {
+            let least = fault.variations.nodes_min;
+            let fits = match errors::ERRORS.iter().any(|(name, _)| *name == fault.name) {
+                true => replicas != 2,
+                false => least <= if least < QUORUM { plan.nodes } else { replicas as u32 },
+            };
+            fits && (fault.variations.weight > 0 || Trait::Interception.is_of(fault.name))
+                && self.survives(fault, &plan.target)
+        };
+        scope.into_iter().flat_map(|(faults, _)| faults).filter(is_drawn).map(|fault| fault.name).collect()
+    }
+
+    /// The kinds of run that the target with this `index` may have. Only a draw shows whether one is possible.
+    pub fn tracks(&self, registry: &Registry, index: usize) -> Vec<Track> {
+        let Ok(target) = registry.make_target(&self.target.name, &self.target.options) else {
+            return Vec::new();
+        };
+        // Each role can have only about half of the scenarios.
+        let of_whole = SHARES.iter().map(|(_, share)| share).sum::<u32>() / 2;
+        let mut tracks = Vec::new();
+        for (scenario, share) in SHARES {
+            for scope in Scope::all(&*target)
+                .into_iter()
+                .filter(|it| it.has_scenarios() || scenario == Scenario::Random)
+            {
+                let weight = f64::from(scope.weight() * if scope.has_scenarios() { share } else { of_whole });
+                for (is_brief, part) in [(true, SHARE_OF_BRIEF), (false, 1.0 - SHARE_OF_BRIEF)] {
+                    tracks.push(Track {
+                        target: index,
+                        role: scope.name().to_owned(),
+                        scenario,
+                        is_brief,
+                        weight: weight * part,
+                    });
+                }
+            }
+        }
+        // The random faults on all nodes have already tried some of those on a role.
+        tracks.sort_by_key(|it| it.scenario == Scenario::Random && it.role != WHOLE);
+        tracks
+    }
+
+    /// All choices of a run that has the `requested` ones, if there is such a run.
+    pub fn complete(
+        &self,
+        registry: &Registry,
+        base: &RunPlan,
+        wishes: &Wishes,
+        requested: &Choices,
+    ) -> Option<Choices> {
+        let mut dice = Dice::for_request(base.seed, requested);
+        dice.retry(ATTEMPTS, |dice| self.attempt(registry, base.clone(), wishes, dice))?;
+        Some(dice.made)
+    }
+
     /// Varies `base`, which is valid and has its seed.
     pub fn draw(&self, registry: &Registry, base: RunPlan, wishes: &Wishes, pinned: &Choices) -> Draw {
         let base = if wishes.swarm && !wishes.open.has("faults") { drawn(base) } else { base };
@@ -203,31 +270,39 @@ impl Support {
         // Only one workload knows what a store with a weaker promise may lose.
         let lossy = MayLose::of(&*target).filter(|_| parts != [PREFIX]).map(MayLose::fault);
         let is_survived = |fault: &&Supported| {
-            !fault.harms().any(|harm| self.leaves_out(harm, &plan.target) || Some(harm) == lossy)
+            self.survives(fault, &plan.target) && fault.harms().all(|harm| Some(harm) != lossy)
         };
         let survived = || supported.iter().filter(is_survived);
-        let is_error =
-            |name: &&str| plan.nodes == 1 && storage::ERRORS.iter().any(|(error, _)| error == name);
+        let is_error = |name: &&str| plan.nodes == 1 && errors::ERRORS.iter().any(|(error, _)| error == name);
         let faults = Faults {
             kinds: survived()
                 .filter(|fault| scope.has_nodes(fault.variations.nodes_min, plan.nodes))
                 .collect(),
             errors: survived().map(|fault| fault.name).filter(is_error).collect(),
+            allowed: survived().map(|fault| fault.name).collect(),
             tasks,
             favoured: &first.faults,
             scope,
         };
         let is_load_open = ["workloads", "rate", "time_limit"].iter().all(|key| open.has(key));
         let has_rate = open.has("rate") && open.has("time_limit") && !first.is_defined_by_target;
-        let load = Load { checks_timeouts: first.checks_timeouts, has_transactions, has_rate };
+        // Only a guided hunt knows how much an application sustains. A long warm-up at such a rate would cost too much.
+        let can_saturate = ["rate", "time_limit", "warm_up"].iter().all(|key| open.has(key))
+            && self.declared.patience.warm_up.is_none()
+            && (has_rate && !first.is_idle || parts == [OWN] && dice.given::<String>(SIZE).is_some());
+        let load = Load { checks_timeouts: first.checks_timeouts, has_transactions, has_rate, can_saturate };
         if !dice.is_older() && !has_scenarios && !open.is_empty() {
             dice.chance(SPECIAL, 0.0);
         }
         let scenario = match (has_scenarios, open.has("faults")) {
-            (true, _) => Scenario::draw(&faults, scope.nodes(plan.nodes).len(), load, dice),
+            (true, _) => Scenario::draw(&faults, scope.nodes(plan.nodes).len(), load, dice)?,
             (false, true) => Scenario::Random.record(dice),
             (false, false) => Scenario::Random,
         };
+        // A mix spreads the clients over more objects, and a part that waits for leases would stretch the run.
+        if scenario == Scenario::Saturated && parts.len() > 1 && open.has("workloads") {
+            return None;
+        }
         if scenario == Scenario::Membership && open.has("nodes") && self.declared.nodes.is_empty() {
             plan.nodes = quorums::size_for_changes(plan.nodes, dice);
             plan.workers = wishes.concurrency.workers(serving(&plan));
@@ -251,7 +326,9 @@ impl Support {
             faults.draw(&mut plan, scenario, dice)?;
             plan.lanes = if open.has("lanes") { plan.lanes } else { base.lanes };
         }
-        let may_wait = parts == [PREFIX] && ["faults", "time_limit", "rate"].iter().all(|key| open.has(key));
+        let may_wait = parts == [PREFIX]
+            && scenario != Scenario::Saturated
+            && ["faults", "time_limit", "rate"].iter().all(|key| open.has(key));
         let is_calm = MayLose::of(&*target)
             .is_some_and(|may| may_wait && storage::crash_after_calm(may, &faults, &mut plan, dice));
         if wishes.failpoints && !is_calm {

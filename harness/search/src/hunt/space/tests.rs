@@ -6,6 +6,7 @@ use squall_campaign::campaign::Choice;
 
 use super::*;
 
+mod requested;
 mod roles;
 
 const SEEDS: u64 = 120;
@@ -95,6 +96,9 @@ async fn scenarios_repeat_their_fault_for_the_whole_run() {
             "elections",
             "errors",
             "filled",
+            "inputs",
+            "saturated",
+            "timeouts",
             "membership",
             "races",
             "random",
@@ -105,10 +109,10 @@ async fn scenarios_repeat_their_fault_for_the_whole_run() {
         .map(String::from)
         .into()
     );
-    for draw in draws
-        .iter()
-        .filter(|draw| !["random", "dense", "errors", "filled", "membership"].contains(&&*scenario(draw)))
-    {
+    for draw in draws.iter().filter(|draw| {
+        !["random", "dense", "errors", "filled", "membership", "inputs", "timeouts"]
+            .contains(&&*scenario(draw))
+    }) {
         let (plan, first) = (&draw.plan, &draw.plan.schedule[0]);
         let expected: &[&str] = match &*scenario(draw) {
             "crashes" => &["failpoint-kill", "failpoint-power-loss"],

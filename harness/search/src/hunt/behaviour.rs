@@ -1,0 +1,190 @@
+//! What runs have shown about a target: what each role does, which timeouts it has, and how much load it sustains.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use squall_engine::seed::Rng;
+use squall_facts::faults::{INPUT_CALLS, is_on_socket};
+use squall_simulated::SiteCount;
+use squall_simulated::internal::Waits;
+
+use super::layout::Layout;
+use super::sites::{call_of, verb_of};
+use super::space::{Hints, Scenario, Track};
+
+/// The runs after which a role is taken not to do what it has not done.
+const RUNS_TO_KNOW: u64 = 2;
+/// What is left of the weight of a track that seems pointless. Another option or a rare path may still give it a point.
+const POINTLESS: f64 = 0.03;
+/// Shorter waits are polls and ticks.
+const TIMEOUT_MIN_MILLIS: u64 = 50;
+/// The timeouts of each node and run that are noted, and the most that are kept.
+const TIMEOUTS: (usize, usize) = (4, 64);
+/// The share of the runs that use a common timeout. An event loop shows only that of its nearest timer.
+const SHARE_OF_GUESSES: f64 = 0.25;
+/// The operations per second that an application is trusted with before any run has passed.
+const FIRST_RATE: u64 = 6;
+/// The processor seconds that the operations of a brief and of a full run may cost. A costly system gets more, because
+/// most of what its small runs cost does not depend on their operations.
+const LOAD_SECONDS: (f64, f64) = (3.0, 15.0);
+/// A system is costly if its cheapest run takes more processor seconds.
+const COSTLY_SECONDS: f64 = 1.5;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Role {
+    /// The verbs of its failpoints' calls.
+    verbs: BTreeSet<String>,
+    talks_to_nodes: bool,
+    is_concurrent: bool,
+}
+
+/// What is known about one target.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Behaviour {
+    /// The simulated runs with a verdict.
+    runs: u64,
+    roles: BTreeMap<String, Role>,
+    /// Timeouts in milliseconds, each with the number of nodes and runs that had it.
+    timeouts: BTreeMap<u64, u64>,
+    /// The highest throughput of a run that has passed.
+    throughput: f64,
+    /// Whether no check waits for work that operations leave behind.
+    is_synchronous: bool,
+    /// The least processor seconds of a run, and of one of its operations.
+    cheapest: Option<(f64, f64)>,
+}
+
+impl Behaviour {
+    pub fn add_calls(&mut self, layout: &Layout, sites: &[SiteCount], waits: &[Waits]) {
+        self.runs += u64::from(!waits.is_empty());
+        for part in &layout.parts {
+            let role = self.roles.entry(part.scope.clone()).or_default();
+            for site in sites.iter().filter(|site| site.nodes.keys().any(|node| part.nodes.contains(node))) {
+                role.verbs.insert(verb_of(&site.site).to_owned());
+                role.talks_to_nodes |= call_of(&site.site) == "send node";
+            }
+            let mut own = waits.iter().filter(|it| it.node.is_some_and(|node| part.nodes.contains(&node)));
+            role.is_concurrent |= part.nodes.len() > 1 || own.any(|it| it.is_concurrent);
+        }
+        for millis in waits.iter().flat_map(|it| peaks(&it.timeouts)) {
+            if self.timeouts.len() < TIMEOUTS.1 || self.timeouts.contains_key(&millis) {
+                *self.timeouts.entry(millis).or_default() += 1;
+            }
+        }
+    }
+
+    /// Learns from a run that has passed. It has a `throughput` only if a check waits for its backlog.
+    pub fn add_throughput(&mut self, throughput: Option<f64>) {
+        self.throughput = self.throughput.max(throughput.unwrap_or(0.0));
+        self.is_synchronous = self.throughput == 0.0;
+    }
+
+    pub fn add_cost(&mut self, cpu_seconds: f64, operations: u64) {
+        let (run, each) = self.cheapest.unwrap_or((f64::MAX, f64::MAX));
+        self.cheapest = Some((run.min(cpu_seconds), each.min(cpu_seconds / operations.max(1) as f64)));
+    }
+
+    pub fn is_costly(&self) -> bool {
+        self.cheapest.is_some_and(|(run, _)| run > COSTLY_SECONDS)
+    }
+
+    /// The factor for the weight of a track.
+    pub fn worth(&self, track: &Track) -> f64 {
+        let Some(role) = self.roles.get(&track.role).filter(|_| self.runs >= RUNS_TO_KNOW) else {
+            return 1.0;
+        };
+        let has_point = match track.scenario {
+            Scenario::Tears | Scenario::Errors | Scenario::Filled => {
+                role.verbs.iter().any(|verb| !is_on_socket(verb) && !INPUT_CALLS.contains(&&**verb))
+            }
+            Scenario::Elections => role.talks_to_nodes,
+            Scenario::Races => role.is_concurrent,
+            Scenario::Saturated | Scenario::Inputs | Scenario::Timeouts => !role.verbs.is_empty(),
+            _ => true,
+        };
+        if has_point { 1.0 } else { POINTLESS }
+    }
+
+    pub fn hints(&self, track: &Track, rng: &mut Rng) -> Hints {
+        let seconds = if track.is_brief { LOAD_SECONDS.0 } else { LOAD_SECONDS.1 };
+        let verbs = self.roles.get(&track.role).into_iter().flat_map(|role| &role.verbs);
+        let calls = Vec::from_iter(verbs.filter(|verb| INPUT_CALLS.contains(&&***verb)));
+        let mut timeouts = Vec::from_iter(&self.timeouts);
+        timeouts.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+        timeouts.truncate(2 * TIMEOUTS.0);
+        Hints {
+            sustained: (!self.is_synchronous).then(|| rounded(self.throughput).unwrap_or(FIRST_RATE)),
+            affordable: self
+                .cheapest
+                .map(|(run, each)| rounded(seconds * (run / COSTLY_SECONDS).max(1.0) / each).unwrap_or(1)),
+            restarts: self.is_costly().then_some(if track.is_brief { 1 } else { 2 }),
+            timeout: (!timeouts.is_empty() && !rng.chance(SHARE_OF_GUESSES))
+                .then(|| *timeouts[rng.index(timeouts.len())].0),
+            call: (!calls.is_empty()).then(|| calls[rng.index(calls.len())].clone()),
+        }
+    }
+}
+
+/// A positive number with one significant digit, so that the noise of a measurement rarely changes a plan.
+fn rounded(number: f64) -> Option<u64> {
+    let whole = number.ceil() as u64;
+    let unit = 10_u64.pow(whole.checked_ilog10()?);
+    Some(whole / unit * unit)
+}
+
+/// The commonest timeouts of a node. What is left of a timer takes all values below its length, so a configured one is round
+/// and more frequent than the next higher values.
+fn peaks(counts: &[(u64, u64)]) -> Vec<u64> {
+    let is_peak = |&&(millis, count): &&(u64, u64)| {
+        let is_round = millis.is_multiple_of(if millis < 1000 { 50 } else { 500 });
+        let mut above = counts.iter().filter(|(other, _)| (millis + 1..=millis + millis / 5).contains(other));
+        millis >= TIMEOUT_MIN_MILLIS && is_round && above.all(|(_, others)| count > 3 * others)
+    };
+    let mut peaks = Vec::from_iter(counts.iter().filter(is_peak));
+    peaks.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    peaks.into_iter().take(TIMEOUTS.0).map(|(millis, _)| *millis).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_engine::seed::Seed;
+
+    use super::*;
+    use crate::hunt::coverage::tests::{layout, site};
+
+    fn track(role: &str, scenario: Scenario) -> Track {
+        Track { target: 0, role: role.into(), scenario, is_brief: true, weight: 1.0 }
+    }
+
+    #[test]
+    fn a_timer_that_runs_down_gives_only_its_length() {
+        let counts = (1..=100).map(|steps| (steps * 10, if steps == 25 { 900 } else { 20 }));
+        assert_eq!(peaks(&Vec::from_iter(counts)), [250, 1000]);
+    }
+
+    #[test]
+    fn a_role_without_files_gets_hardly_any_torn_writes() {
+        let (mut known, sites) =
+            (Behaviour::default(), [site("send node", 0, 0), site("send node > write wal", 1, 0)]);
+        let worth = |known: &Behaviour| ["app", "db"].map(|role| known.worth(&track(role, Scenario::Tears)));
+        for _ in 0..RUNS_TO_KNOW {
+            assert_eq!(worth(&known), [1.0, 1.0]);
+            known.add_calls(&layout(), &sites, &[Waits::default()]);
+        }
+        assert_eq!(worth(&known), [POINTLESS, 1.0]);
+    }
+
+    #[test]
+    fn the_load_grows_only_with_what_was_sustained() {
+        let sustained = |throughputs: &[Option<f64>]| {
+            let mut known = Behaviour::default();
+            throughputs.iter().for_each(|it| known.add_throughput(*it));
+            known.hints(&track("app", Scenario::Random), &mut Seed(0).fault(0)).sustained
+        };
+        assert_eq!(sustained(&[]), Some(FIRST_RATE));
+        assert_eq!(sustained(&[Some(47.0), Some(3.0), None]), Some(40));
+        assert_eq!(sustained(&[None]), None);
+    }
+}

@@ -1,0 +1,85 @@
+//! What the faults of one run have met, from its log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_checkers::run::windows;
+use squall_facts::faults::plain_form;
+use squall_facts::notes::FailpointHit;
+use squall_history::{History, Op};
+use squall_simulated::SiteCount;
+
+use crate::hunt::sites::call_of;
+
+/// A failpoint that has fired.
+#[derive(Clone, Debug)]
+pub(in crate::hunt) struct Hit {
+    pub fault: String,
+    pub node: usize,
+    pub after: Option<String>,
+    pub before: Option<String>,
+}
+
+/// The faults that took effect.
+#[derive(Clone, Debug, Default)]
+pub(in crate::hunt) struct Struck {
+    pub nodes: BTreeSet<(usize, String)>,
+    /// By function.
+    pub requests: BTreeMap<String, BTreeSet<String>>,
+    pub hits: Vec<Hit>,
+}
+
+impl Struck {
+    pub fn of(history: &History) -> Struck {
+        let index = |name: &String| history.run.as_ref()?.nodes.iter().position(|node| node.name == *name);
+        let (mut struck, mut spans) = (Struck::default(), Vec::new());
+        // An injection of failpoints does nothing between its hits.
+        for it in windows(history)
+            .iter()
+            .filter(|it| it.effective() == Some(true) && plain_form(&it.begin.kind).is_none())
+        {
+            struck
+                .nodes
+                .extend(it.begin.nodes.iter().filter_map(index).map(|node| (node, it.begin.kind.clone())));
+            spans.push((&*it.begin.kind, it.from(), it.to()));
+        }
+        for (note, hit) in FailpointHit::all(history) {
+            let Some((fault, node)) = hit.way.zip(note.node.as_ref().and_then(index)) else { continue };
+            let [after, before] = [hit.after, hit.before].map(|call| call.map(str::to_owned));
+            struck.nodes.insert((node, fault.to_owned()));
+            spans.push((fault, hit.fired_nanos.unwrap_or(note.time), note.time));
+            struck.hits.push(Hit { fault: fault.to_owned(), node, after, before });
+        }
+        let healed = history.phase_start("heal").unwrap_or(u64::MAX);
+        for op in history.ops().filter(|op| op.start < healed && was_sent(history, op)) {
+            let met = struck.requests.entry(op.f.to_owned()).or_default();
+            let during = spans.iter().filter(|(_, from, to)| op.start <= *to && *from <= op.end);
+            met.extend(during.map(|(fault, ..)| (*fault).to_owned()));
+        }
+        struck
+    }
+
+    /// The hits with their sites. One that came after a call names no caller, so it is left out if several sites fit.
+    pub fn located<'a>(&'a self, sites: &'a [SiteCount]) -> impl Iterator<Item = (&'a Hit, &'a str)> {
+        let sites = Vec::from_iter(sites.iter().filter(|site| site.hits > 0));
+        self.hits.iter().filter_map(move |hit| {
+            let named = |name: &str| sites.iter().find(|it| it.site == name);
+            let site = match (&hit.after, &hit.before) {
+                (Some(after), Some(before)) => {
+                    named(&format!("{after} > {before}")).or_else(|| named(before))
+                }
+                (None, before) => named(before.as_ref()?),
+                (Some(after), None) => {
+                    let mut fitting = sites.iter().filter(|it| call_of(&it.site) == after);
+                    fitting.next().filter(|_| fitting.next().is_none())
+                }
+            };
+            Some((hit, &*site?.site))
+        })
+    }
+}
+
+fn was_sent(history: &History, op: &Op<'_>) -> bool {
+    history
+        .meta(op.index as usize)
+        .is_none_or(|meta| meta.row.as_deref() != Some(squall_engine::scheduler::NO_CONNECTION))
+}

@@ -1,0 +1,55 @@
+//! The roles of one run, by the names that draws and reports have for them.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use squall_campaign::campaign::RunPlan;
+use squall_engine::described::roles;
+
+use super::space::{Space, WHOLE};
+
+/// A role, or a whole system that has none.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    /// Its name in a track.
+    pub scope: String,
+    /// Its name in the report.
+    pub label: String,
+    pub nodes: Range<usize>,
+    /// The faults that a hunt can aim at it.
+    pub faults: BTreeSet<&'static str>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Layout {
+    pub target: String,
+    pub parts: Vec<Part>,
+}
+
+impl Layout {
+    pub fn of(space: &Space<'_>, plan: &RunPlan) -> Layout {
+        let Ok(target) = space.registry.make_target(&plan.target.name, &plan.target.options) else {
+            return Layout::default();
+        };
+        let part = |scope: &str, label: String, nodes: Range<usize>| Part {
+            scope: scope.to_owned(),
+            label,
+            faults: space.drawable(plan, scope, nodes.len()),
+            nodes,
+        };
+        let prefix = if space.has_several_targets() { format!("{}/", target.name()) } else { String::new() };
+        let parts = match roles(&*target) {
+            [] => vec![part(WHOLE, target.name().to_owned(), 0..plan.nodes as usize)],
+            [only] => vec![part(WHOLE, format!("{prefix}{}", only.name), only.nodes.clone())],
+            all => all
+                .iter()
+                .map(|it| part(&it.name, format!("{prefix}{}", it.name), it.nodes.clone()))
+                .collect(),
+        };
+        Layout { target: target.name().to_owned(), parts }
+    }
+
+    pub fn part_of(&self, node: usize) -> Option<&Part> {
+        self.parts.iter().find(|part| part.nodes.contains(&node))
+    }
+}

@@ -1,0 +1,73 @@
+//! The runs that a guided hunt asks for.
+
+use super::*;
+use crate::hunt::effects::planned;
+
+const STORE: &str = "supports: [read, write]\n";
+
+/// Runs of a described store in both sizes of a scenario.
+async fn requested(keys: &str, scenario: Scenario, hints: Hints) -> Vec<RunPlan> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("target.yaml");
+    std::fs::write(&path, format!("{SERVER}{keys}")).unwrap();
+    let (targets, provider) = (vec![Choice::named(path.to_str().unwrap())], "simulated".parse().unwrap());
+    let registry = squall_campaign::internal::reading_once(Registry::default());
+    let campaign = Campaign { targets, provider, ..Campaign::to_hunt() };
+    let space = Space::prepare(&registry, campaign, &Fixed::default()).await.unwrap();
+    let tracks = Vec::from_iter(space.tracks().into_iter().filter(|it| it.scenario == scenario));
+    let draw = |(seed, track)| {
+        let choices = space.choices_for(seed, track, &hints)?;
+        let draw = space.draw_with(seed, &choices);
+        assert_eq!(draw.choices, choices, "a recipe repeats its run");
+        Some(draw.plan)
+    };
+    (0..12).zip(tracks.iter().cycle()).filter_map(draw).collect()
+}
+
+#[tokio::test]
+async fn errors_hit_one_replica_which_is_then_restarted() {
+    let of = async |nodes| {
+        requested(&format!("{STORE}vary: {{nodes: [{nodes}]}}"), Scenario::Errors, Hints::default()).await
+    };
+    assert_eq!(of(2).await, []);
+    let plans = of(3).await;
+    assert_eq!(plans.len(), 12);
+    for plan in plans {
+        let aimed = Vec::from_iter(plan.schedule.iter().filter(|step| !step.plan.is_empty()));
+        assert!(aimed.iter().all(|step| step.plan == aimed[0].plan), "{plan:?}");
+        assert!(["kill", "power-loss"].contains(&&*aimed[1].faults[0].name) && aimed[1].at > aimed[0].at);
+    }
+}
+
+#[tokio::test]
+async fn pauses_end_on_both_sides_of_a_timeout() {
+    let plans = requested(STORE, Scenario::Timeouts, Hints { timeout: Some(700), ..Hints::default() }).await;
+    let pauses = plans.iter().flat_map(|plan| &plan.schedule).filter(|step| step.faults[0].name == "pause");
+    let lengths = BTreeSet::from_iter(pauses.map(|step| step.lasts.as_millis()));
+    assert!(lengths.range(650..700).count() > 0 && lengths.range(701..750).count() > 0, "{lengths:?}");
+}
+
+#[tokio::test]
+async fn a_saturated_run_is_dense_but_has_no_more_operations_than_it_can_afford() {
+    let plans =
+        requested(STORE, Scenario::Saturated, Hints { affordable: Some(800), ..Hints::default() }).await;
+    assert_eq!(plans.len(), 12);
+    for plan in plans {
+        let rate = plan.rate.0.unwrap();
+        assert!(rate >= 2500.0 && rate * plan.time_limit.as_secs_f64() < 810.0, "{plan:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_system_that_survives_no_crash_can_still_be_stopped() {
+    for (left_out, expected) in [("crashes", &["stop"][..]), ("kill", &[])] {
+        let keys = format!("{STORE}vary: {{leave_out: [{left_out}]}}");
+        let plans = requested(&keys, Scenario::Crashes, Hints::default()).await;
+        let firsts =
+            BTreeSet::from_iter(plans.iter().filter_map(|plan| planned(plan).next()).map(|it| &*it.name));
+        assert_eq!(Vec::from_iter(firsts), expected);
+        let all = json!(Vec::from_iter(described(&keys, json!(null)).await.into_iter().map(|it| it.plan)))
+            .to_string();
+        assert!(!["kill", "power-loss", "crash-loop", "restart-all"].iter().any(|crash| all.contains(crash)));
+    }
+}

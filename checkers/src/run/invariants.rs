@@ -114,12 +114,13 @@ impl<'a> Found<'a> {
         }
     }
 
-    /// Raft's rule of its Figure 8: a majority that holds an entry of an older term can still lose it.
+    /// Raft's rule of its Figure 8: a majority that holds an entry of an older term can still lose it. A leader has loaded its
+    /// state, so its commit index counts even if it is 0.
     fn commits_of_leaders(&mut self, states: &[&State<'a>]) {
         let mut lowest = BTreeMap::new();
         for state in states {
             let (Some(life), Some(term), Some(commit)) =
-                (known(state.life), state.term_as_leader(), known(state.commit))
+                (known(state.life), state.term_as_leader(), state.commit)
             else {
                 continue;
             };
@@ -333,10 +334,7 @@ mod tests {
         };
         let same_reign = same_life && a.leads && b.leads && term_a == term_b;
         let rules = [
-            (
-                "committed-old-term",
-                same_reign && 0 < commit_a && commit_a < commit_b && (1..term_b).contains(&b.commit_term),
-            ),
+            ("committed-old-term", same_reign && commit_a < commit_b && (1..term_b).contains(&b.commit_term)),
             ("diverged-commits", trusted && (entries_differ(a, b) || entries_differ(b, a))),
             ("two-leaders", both_lead && term_a == term_b && a.node != b.node),
             ("term-went-back", (same_life || both_lead && a.node == b.node) && 0 < term_b && term_b < term_a),

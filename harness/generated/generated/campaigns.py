@@ -28,7 +28,12 @@ DISK_ERROR = Fault({**WRITES, "form": WITH_ROLES}, {"on": "db", "bounded": False
 # Nothing survives these faults, so they hit a cache.
 CACHE = {"form": "roles", "apps": "3", "language": "c", "cache": "yes"}
 #: Calls that change nothing, each with a role that makes it.
-INPUT_CALLS = {"read journal": "db", "open journal": "db", "accept": "db", "connect": "app"}
+INPUT_CALLS = {
+    "read journal": "db",
+    "open journal": "db",
+    "accept": "db",
+    "connect": "app",
+}
 LOCAL = {"provider": "local"}
 
 #: A name may go on after a slash, to tell two uses of a fault apart.

@@ -10,6 +10,7 @@ use squall_engine::protocol::Evidence;
 use squall_engine::seed::{Rng, Seed};
 use squall_engine::{Error, Injection, Stop};
 use squall_facts::details::Measured;
+use squall_facts::faults::is_on_socket;
 use squall_facts::notes::FailpointHit;
 use squall_history::Note;
 use tokio::task::JoinSet;
@@ -130,8 +131,10 @@ impl Victim {
     async fn run(mut self) -> Result<Vec<Note>, Error> {
         let (deployment, id, node) = (self.on.deployment.clone(), self.on.id, self.node);
         let Settings { action, every, times, .. } = self.settings;
-        if action == Action::Error {
-            deployment.excuses.begin(id, node);
+        match (action, self.settings.point.before.as_deref().is_some_and(is_on_socket)) {
+            (Action::Error, true) => deployment.excuses.begin_for_sockets(id, node),
+            (Action::Error, false) => deployment.excuses.begin(id, node),
+            _ => {}
         }
         let (mut hits, mut mean) = (Vec::new(), every);
         while hits.len() < times && !self.stop.is_stopped() {

@@ -19,6 +19,8 @@ struct Inner {
     now: BTreeMap<usize, BTreeSet<u32>>,
     until: BTreeMap<usize, Instant>,
     spoilt: BTreeSet<usize>,
+    /// The nodes of which only calls on sockets have failed.
+    only_sockets: BTreeSet<usize>,
     /// When each node was first excused.
     since: BTreeMap<usize, Instant>,
 }
@@ -32,8 +34,22 @@ impl Excuses {
     pub fn begin(&self, id: u32, node: usize) {
         self.with(|inner| {
             inner.now.entry(node).or_default().insert(id);
+            inner.only_sockets.remove(&node);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
+    }
+
+    /// Like [`Excuses::begin`], for an error of a socket. The program may exit, but has no data to protect by staying deaf.
+    #[doc(hidden)]
+    pub fn begin_for_sockets(&self, id: u32, node: usize) {
+        let is_first = !self.is_for_data(node);
+        self.begin(id, node);
+        self.with(|inner| inner.only_sockets.extend(is_first.then_some(node)));
+    }
+
+    /// Whether a node's disk or memory has ever had a fault.
+    pub(crate) fn is_for_data(&self, node: usize) -> bool {
+        self.is_spoilt(node) || self.ever(node) && !self.with(|inner| inner.only_sockets.contains(&node))
     }
 
     /// It does so no longer.

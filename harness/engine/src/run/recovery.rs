@@ -202,7 +202,8 @@ impl ActiveRun<'_> {
     /// exiting, which is as correct, and leaves the restart to an operator too.
     async fn restart_excused(&self, waiting: &[usize]) {
         let deployment = &self.deployment;
-        let may_stop = |node: &&usize| deployment.excuses.ever(**node) && deployment.running(**node) > 0;
+        let may_stop =
+            |node: &&usize| deployment.excuses.is_for_data(**node) && deployment.running(**node) > 0;
         for &node in waiting.iter().filter(may_stop).filter(|_| !self.found) {
             let name = deployment.name(node);
             self.note(

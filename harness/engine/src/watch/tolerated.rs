@@ -25,7 +25,11 @@ pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serv
     let fatal = FATAL.into_iter().find(|(number, _)| *number == signal);
     // Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
     let (when, may_abort) = if deployment.excuses.now(node) {
-        (" after a fault of its disk or memory", true)
+        let is_for_data = deployment.excuses.is_for_data(node);
+        (
+            if is_for_data { " after a fault of its disk or memory" } else { " after an error of a socket" },
+            true,
+        )
     } else if deployment.roll.standing(node) != Standing::Member {
         (" while it was no member", true)
     } else if !serves {

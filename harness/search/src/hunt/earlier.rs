@@ -11,6 +11,7 @@ use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking
 use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
 use super::record::{MANIFEST, REPORT, Record, State};
+use super::shares::Shares;
 use super::verdict::blind::add_test;
 use super::verdict::doubts_about_runs;
 use super::{coverage, mishaps};
@@ -65,14 +66,22 @@ pub(super) struct Inheritance {
 }
 
 impl Inheritance {
-    pub fn of(hunts: &[PathBuf]) -> anyhow::Result<Inheritance> {
+    /// What was tried counts only for hunts of one of these `targets`.
+    pub fn of(hunts: &[PathBuf], targets: &[String]) -> anyhow::Result<Inheritance> {
         let mut all = Inheritance::default();
         // The hunts of one shard come one after the other.
         let mut ages = BTreeMap::new();
         for dir in hunts.iter().rev().take(INHERITED_MAX) {
-            let record = read(dir)?;
-            let age = ages.entry(record.report.shard).and_modify(|age| *age += 1).or_insert(1);
-            coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
+            let mut record = read(dir)?;
+            let is_own = |hunted: &String| {
+                targets.iter().any(|name| format!("{hunted} ").starts_with(&format!("{name} ")))
+            };
+            if record.report.targets.iter().any(is_own) {
+                let age = ages.entry(record.report.shard).and_modify(|age| *age += 1).or_insert(1);
+                coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
+            } else {
+                record.state.shares = Shares::default();
+            }
             for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
                 match all.findings.iter_mut().find(|finding| finding.signature == signature) {
                     Some(same) => same.first_seen = first_seen.min(same.first_seen.clone()),

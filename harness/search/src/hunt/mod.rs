@@ -306,7 +306,7 @@ impl<'a> Hunt<'a> {
             self.check_resumable(&record, &manifest)?;
             (record, lines)
         } else {
-            let inheritance = Inheritance::of(from)?;
+            let inheritance = Inheritance::of(from, &self.space.target_names())?;
             let mut record =
                 Record::create(&root, options.shard, Some(&self.space.draw(options.first_seed()).plan))?;
             inheritance.pass_to(&mut record);

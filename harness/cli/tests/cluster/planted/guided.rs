@@ -76,6 +76,7 @@ pub fn reads_and_accepts_fail() {
     for (planted, call, code, said) in [
         (&careless, "read state", 1, "n1 got EIO when reading `state`"),
         (&sound, "read state", 0, "n1 got EIO when reading `state`"),
+        (&Planted::new("deaf-after-accept-error"), "accept", 1, "n1 got ENFILE"),
         (&sound, "accept", 0, "n1 got ENFILE when accepting a connection"),
     ] {
         let steps = format!(

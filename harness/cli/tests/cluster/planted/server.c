@@ -163,6 +163,7 @@ int main(int argc, char **argv) {
     for (;;) {
         long connection = accept(listener, NULL, NULL);
         pthread_t thread;
+        while (connection < 0 && is("deaf-after-accept-error")) pause();
         if (connection < 0) continue;
         if (pthread_create(&thread, NULL, serve, (void *)connection) != 0) errx(1, "pthread_create");
         pthread_detach(thread);

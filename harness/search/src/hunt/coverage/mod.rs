@@ -137,7 +137,7 @@ impl Coverage {
             new,
             ..Exposure::default()
         };
-        let hits = Vec::from_iter(struck.located(sites));
+        let hits = struck.located(sites);
         for part in &layout.parts {
             self.scopes.insert(part.label.clone(), part.scope.clone());
             let met =

@@ -58,23 +58,30 @@ impl Struck {
         struck
     }
 
-    /// The hits with their sites. One that came after a call names no caller, so it is left out if several sites fit.
-    pub fn located<'a>(&'a self, sites: &'a [SiteCount]) -> impl Iterator<Item = (&'a Hit, &'a str)> {
-        let sites = Vec::from_iter(sites.iter().filter(|site| site.hits > 0));
-        self.hits.iter().filter_map(move |hit| {
-            let named = |name: &str| sites.iter().find(|it| it.site == name);
-            let site = match (&hit.after, &hit.before) {
-                (Some(after), Some(before)) => {
-                    named(&format!("{after} > {before}")).or_else(|| named(before))
-                }
-                (None, before) => named(before.as_ref()?),
-                (Some(after), None) => {
-                    let mut fitting = sites.iter().filter(|it| call_of(&it.site) == after);
-                    fitting.next().filter(|_| fitting.next().is_none())
-                }
-            };
-            Some((hit, &*site?.site))
-        })
+    /// The hits with their sites. One that came after a call names no caller, so it belongs to the sites of that call whose
+    /// hits are not yet accounted for. It is left out if those may have been of other faults.
+    pub fn located<'a>(&'a self, sites: &'a [SiteCount]) -> Vec<(&'a Hit, &'a str)> {
+        let mut left =
+            BTreeMap::from_iter(sites.iter().filter(|it| it.hits > 0).map(|it| (&*it.site, it.hits)));
+        let mut located = Vec::new();
+        for (hit, before) in self.hits.iter().filter_map(|hit| Some((hit, hit.before.as_ref()?))) {
+            let whole = format!("{} > {before}", hit.after.as_deref().unwrap_or_default());
+            if let Some((&site, &hits)) = left.get_key_value(&*whole).or(left.get_key_value(&**before)) {
+                left.insert(site, hits.saturating_sub(1));
+                located.push((hit, site));
+            }
+        }
+        let later = Vec::from_iter(self.hits.iter().filter(|hit| hit.before.is_none()));
+        for hit in &later {
+            let fitting = Vec::from_iter(
+                left.iter().filter(|(site, hits)| **hits > 0 && Some(call_of(site)) == hit.after.as_deref()),
+            );
+            let alike = later.iter().filter(|it| (&it.after, &it.fault) == (&hit.after, &hit.fault)).count();
+            if fitting.len() == 1 || fitting.iter().map(|(_, hits)| **hits).sum::<u64>() == alike as u64 {
+                located.extend(fitting.into_iter().map(|(site, _)| (*hit, *site)));
+            }
+        }
+        located
     }
 }
 

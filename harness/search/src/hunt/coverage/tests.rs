@@ -85,3 +85,15 @@ fn a_hit_counts_for_no_other_role_and_for_no_site_that_it_may_have_missed() {
     assert_eq!(met(&[shared.clone(), site("write db", 1, 0)]), [("db".into(), "flush db > write db".into())]);
     assert_eq!(met(&[shared, site("write db", 1, 1)]), []);
 }
+
+#[test]
+fn hits_after_one_call_count_for_all_its_sites_if_they_are_of_one_fault() {
+    let mut struck = killed(Some("write db"), None);
+    struck.hits.push(struck.hits[0].clone());
+    let sites = [site("write db @000001", 1, 1), site("write db @000002", 1, 1)];
+    let found =
+        |struck: &Struck| BTreeSet::from_iter(struck.located(&sites).into_iter().map(|it| it.1)).len();
+    assert_eq!(found(&struck), 2);
+    struck.hits[1].fault = "failpoint-stall".into();
+    assert_eq!(found(&struck), 0);
+}

@@ -57,6 +57,12 @@ impl Faults<'_> {
         self.allowed.contains(&name)
     }
 
+    /// Whether the target survives `stop` but no crash. Another fault could hold up a stop until it becomes a kill, so only
+    /// the scenario `crashes` has it then.
+    pub fn has_only_stops(&self) -> bool {
+        self.allows("stop") && !self.allows("kill")
+    }
+
     /// Like [`Faults::among`], for a scenario that makes its faults fit a single node too.
     pub fn allowed_among<const N: usize>(
         &self,
@@ -79,8 +85,9 @@ impl Faults<'_> {
         }
         self.maintenance(plan, scenario, dice);
         plan.schedule = plan.schedule.drain(..).map(|step| self.scope.aim_step(step)).collect();
-        // These two need the system's own pace.
-        if ![Scenario::Saturated, Scenario::Timeouts].contains(&scenario) {
+        // These need the system's own pace.
+        let saves_at_stops = scenario == Scenario::Crashes && self.has_only_stops();
+        if !saves_at_stops && ![Scenario::Saturated, Scenario::Timeouts].contains(&scenario) {
             self.background(plan, scenario, dice);
         }
         if scenario == Scenario::Random {

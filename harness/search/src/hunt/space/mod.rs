@@ -195,6 +195,14 @@ impl<'a> Space<'a> {
         (!added.is_empty()).then(|| format!("some runs also {}", added.join(", and ")))
     }
 
+    pub fn target_names(&self) -> Vec<String> {
+        let made = self
+            .targets
+            .iter()
+            .filter_map(|it| self.registry.make_target(&it.target.name, &it.target.options).ok());
+        made.map(|target| target.name().to_owned()).collect()
+    }
+
     pub fn has_several_targets(&self) -> bool {
         self.targets.len() > 1
     }
@@ -223,7 +231,14 @@ impl<'a> Space<'a> {
     /// The choices that make a seed of the track's target a run of that track, if it can be one.
     pub fn choices_for(&self, seed: u64, track: &Track, hints: &Hints) -> Option<Choices> {
         let base = RunPlan { seed, ..self.base_of(seed).1.clone() };
-        self.targets[track.target].complete(self.registry, &base, &self.wishes, &track.choices(hints))
+        let with = |hints| {
+            self.targets[track.target].complete(self.registry, &base, &self.wishes, &track.choices(hints))
+        };
+        // A timeout may be too long for a fixed `time_limit`, and a call may not suit the number of nodes.
+        let free = Hints { timeout: None, call: None, ..hints.clone() };
+        with(hints).or_else(|| {
+            [Scenario::Timeouts, Scenario::Inputs].contains(&track.scenario).then(|| with(&free))?
+        })
     }
 
     /// The faults that a hunt can aim at a role with so many `replicas` in runs like this one.

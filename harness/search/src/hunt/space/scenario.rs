@@ -60,7 +60,7 @@ pub enum Scenario {
 
 /// The shares of a guided hunt's time, in the order of their first runs: those that are cheap and find much come first.
 pub(super) const SHARES: [(Scenario, u32); 14] = [
-    (Scenario::Random, 12),
+    (Scenario::Random, 16),
     (Scenario::Crashes, 12),
     (Scenario::Rotation, 14),
     (Scenario::Saturated, 8),
@@ -160,7 +160,7 @@ impl Scenario {
 
     fn recent(faults: &Faults<'_>, nodes: usize, load: Load) -> Weights {
         let has_errors = faults.errors.is_empty() && errors::suit(faults, nodes) && !load.checks_timeouts;
-        let only_stops = faults.has("stop") && !faults.has("kill");
+        let only_stops = faults.has_only_stops();
         vec![
             (Scenario::Saturated, 3 * u32::from(load.can_saturate && !load.checks_timeouts)),
             (Scenario::Timeouts, 2 * u32::from(timeouts::suit(faults))),
@@ -242,12 +242,21 @@ impl Scenario {
 
 fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
     let is_requested = dice.given::<String>(SIZE).is_some();
-    let sharp = faults.among([("failpoint-kill", 3), ("failpoint-power-loss", if is_requested { 3 } else { 1 })]);
+    let sharp =
+        faults.among([("failpoint-kill", 3), ("failpoint-power-loss", if is_requested { 3 } else { 1 })]);
     let targets: Vec<&str> =
         ["one", "all"].into_iter().chain(faults.scope.knows_leader().then_some("leader")).collect();
-    if faults.has("stop") && (!faults.has("kill") || is_requested && dice.chance("crashes.graceful", 0.12)) {
+    if faults.has_only_stops() || faults.has("stop") && is_requested && dice.chance("crashes.graceful", 0.12)
+    {
+        // A store that saves only when it stops must not be killed for taking its time.
+        let grace = if faults.has_only_stops() { "60s" } else { "5s" };
         let every = SETTLE.min(plan.time_limit);
-        let stop = step("stop", json!({ "targets": targets }), share(every, 0.25), share(every, 0.1));
+        let stop = step(
+            "stop",
+            json!({ "targets": targets, "grace": grace }),
+            share(every, 0.25),
+            share(every, 0.1),
+        );
         plan.schedule.push(StepPlan { every: Some(every), ..stop });
         return Some(());
     }

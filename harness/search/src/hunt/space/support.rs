@@ -23,7 +23,7 @@ use super::request::{SIZE, Track};
 use super::scenario::{Load, SHARES, Scenario};
 use super::scope::{QUORUM, Scope, WHOLE};
 use super::workloads::{Candidate, Workloads};
-use super::{Draw, errors, load, quorums, storage};
+use super::{Draw, errors, load, quorums, storage, timeouts};
 
 /// Tries to find a possible run, first with the pinned choices and then without them.
 const ATTEMPTS: u64 = 16;
@@ -160,7 +160,7 @@ impl Support {
     }
 
     fn survives(&self, fault: &Supported, target: &Choice) -> bool {
-        let is_crash = fault.harms().any(|harm| harm == "kill") && fault.harms().all(|harm| harm != "stop");
+        let is_crash = fault.harms().any(|harm| harm == "kill") && fault.name != "stop";
         !fault.harms().chain(is_crash.then_some(CRASHES)).any(|harm| self.leaves_out(harm, target))
     }
 
@@ -170,7 +170,8 @@ impl Support {
         let is_drawn = |fault: &&Supported| {
             let least = fault.variations.nodes_min;
             let fits = match errors::ERRORS.iter().any(|(name, _)| *name == fault.name) {
-                true => replicas != 2,
+                true => replicas != 2 || Trait::Interception.is_of(fault.name),
+                false if timeouts::WAYS.iter().any(|(name, _)| *name == fault.name) => true,
                 false => least <= if least < QUORUM { plan.nodes } else { replicas as u32 },
             };
             fits && (fault.variations.weight > 0 || Trait::Interception.is_of(fault.name))
@@ -276,6 +277,7 @@ impl Support {
         let is_error = |name: &&str| plan.nodes == 1 && errors::ERRORS.iter().any(|(error, _)| error == name);
         let faults = Faults {
             kinds: survived()
+                .filter(|fault| fault.name != "stop" || !self.leaves_out(CRASHES, &plan.target))
                 .filter(|fault| scope.has_nodes(fault.variations.nodes_min, plan.nodes))
                 .collect(),
             errors: survived().map(|fault| fault.name).filter(is_error).collect(),

@@ -10,7 +10,8 @@ use super::faults::Faults;
 use super::request::TIMEOUT;
 use super::steps::{share, step};
 
-const WAYS: [(&str, u32); 4] = [("delay", 5), ("pause", 4), ("failpoint-stall", 1), ("slow-disk", 1)];
+pub(super) const WAYS: [(&str, u32); 4] =
+    [("delay", 5), ("pause", 4), ("failpoint-stall", 1), ("slow-disk", 1)];
 /// Common timeouts in milliseconds, for programs whose own are not known.
 const USUAL: [(u64, u32); 5] = [(100, 1), (500, 2), (1000, 3), (2000, 1), (5000, 1)];
 /// The lengths of consecutive faults, in timeouts. Many programs give up only after two or three periods.

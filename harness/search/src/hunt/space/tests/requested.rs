@@ -71,3 +71,9 @@ async fn a_system_that_survives_no_crash_can_still_be_stopped() {
         assert!(!["kill", "power-loss", "crash-loop", "restart-all"].iter().any(|crash| all.contains(crash)));
     }
 }
+
+#[tokio::test]
+async fn a_hint_that_does_not_fit_leaves_its_scenario_possible() {
+    let hints = Hints { call: Some("read".into()), ..Hints::default() };
+    assert_eq!(requested(&format!("{STORE}vary: {{nodes: [2]}}"), Scenario::Inputs, hints).await.len(), 12);
+}

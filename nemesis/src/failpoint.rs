@@ -299,7 +299,10 @@ impl<K: Kind> Fault for Failpoints<K> {
         let every = self.every.mul_f64(rng.log_uniform(1.0 / SPREAD, SPREAD)).max(EVERY_MIN);
         drawn.insert("every_seconds".into(), every.as_secs_f64().into());
         match K::ACTION {
-            Action::Error => drawn.insert("bounded".into(), self.bounded.unwrap_or(true).into()),
+            Action::Error => {
+                let harms_files = !self.before.as_deref().is_some_and(is_on_socket);
+                drawn.insert("bounded".into(), (harms_files && self.bounded.unwrap_or(true)).into())
+            }
             _ => drawn.insert("stall_seconds".into(), self.stall.as_secs_f64().into()),
         };
         drawn.insert("after".into(), self.after.clone().unwrap_or_default().into());

@@ -27,6 +27,8 @@ const FIRST_RATE: u64 = 6;
 /// The processor seconds that the operations of a brief and of a full run may cost. A costly system gets more, because
 /// most of what its small runs cost does not depend on their operations.
 const LOAD_SECONDS: (f64, f64) = (3.0, 15.0);
+/// Runs that lack a rare function grow by this factor, up to so many operations.
+const GROWTH: (u64, u64) = (3, 1000);
 /// A system is costly if its cheapest run takes more processor seconds.
 const COSTLY_SECONDS: f64 = 1.5;
 
@@ -52,6 +54,8 @@ pub(super) struct Behaviour {
     throughput: f64,
     /// Whether no check waits for work that operations leave behind.
     is_synchronous: bool,
+    /// The operations that a run needs for a verdict, if one has had too few.
+    needed: Option<u64>,
     /// The least processor seconds of a run, and of one of its operations.
     cheapest: Option<(f64, f64)>,
 }
@@ -79,6 +83,16 @@ impl Behaviour {
     pub fn add_throughput(&mut self, throughput: Option<f64>) {
         self.throughput = self.throughput.max(throughput.unwrap_or(0.0));
         self.is_synchronous = self.throughput == 0.0;
+    }
+
+    /// Learns that some function did not occur often enough among so many operations.
+    pub fn add_shortage(&mut self, operations: u64) {
+        self.needed = self.needed.max(rounded((operations * GROWTH.0).min(GROWTH.1) as f64));
+    }
+
+    /// What a later hunt may start from. Its roles can turn out to do more, and it measures load and costs anew.
+    pub fn lasting(self) -> Behaviour {
+        Behaviour { runs: self.runs, roles: self.roles, ..Behaviour::default() }
     }
 
     pub fn add_cost(&mut self, cpu_seconds: f64, operations: u64) {
@@ -119,6 +133,7 @@ impl Behaviour {
             affordable: self
                 .cheapest
                 .map(|(run, each)| rounded(seconds * (run / COSTLY_SECONDS).max(1.0) / each).unwrap_or(1)),
+            needed: self.needed,
             restarts: self.is_costly().then_some(if track.is_brief { 1 } else { 2 }),
             timeout: (!timeouts.is_empty() && !rng.chance(SHARE_OF_GUESSES))
                 .then(|| *timeouts[rng.index(timeouts.len())].0),

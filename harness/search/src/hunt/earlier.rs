@@ -11,7 +11,6 @@ use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking
 use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
 use super::record::{MANIFEST, REPORT, Record, State};
-use super::shares::Shares;
 use super::verdict::blind::add_test;
 use super::verdict::doubts_about_runs;
 use super::{coverage, mishaps};
@@ -80,7 +79,7 @@ impl Inheritance {
                 let age = ages.entry(record.report.shard).and_modify(|age| *age += 1).or_insert(1);
                 coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             } else {
-                record.state.shares = Shares::default();
+                (record.state.shares, record.state.behaviours) = Default::default();
             }
             for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
                 match all.findings.iter_mut().find(|finding| finding.signature == signature) {
@@ -115,6 +114,9 @@ fn absorb(state: &mut State, other: State) {
     state.seeds.merge(&other.seeds);
     state.corpus.merge(other.corpus);
     state.shares.inherit(other.shares);
+    for (target, behaviour) in other.behaviours {
+        state.behaviours.entry(target).or_insert(behaviour.lasting());
+    }
     state.effects.inherit(other.effects);
     state.causes.merge(other.causes);
     for (signature, recipe) in other.examples {

@@ -17,12 +17,11 @@ use super::steering::settings;
 
 /// The number of candidates in a row that may be skipped.
 const SKIPS_MAX: usize = 30;
-/// Among the first runs, every third is the one of the next seeds that has the most untried kinds of fault.
+/// Among the first runs, those of the scenario `random` (without scenarios, every third) get the one of the next seeds that
+/// has the most untried kinds of fault.
 const EARLY_RUNS: u64 = 60;
 const EARLY_EVERY: u64 = 3;
-const LOOK_AHEAD: usize = 12;
-/// The share of such runs in the scenario `random`.
-const SHARE_OF_UNTRIED: f64 = 0.5;
+const LOOK_AHEAD: usize = 24;
 /// A shared start hides the bugs of all other starts. So the first runs have their own unless they are costly, and then
 /// some of the rest.
 const OWN_STARTS: u64 = 16;
@@ -151,9 +150,7 @@ impl<'a> Guide<'a> {
     /// `None` if the track turns out to be impossible.
     fn best(&mut self, track: Option<&Track>, state: &mut State) -> Option<Pick> {
         let is_due = match track {
-            Some(track) => {
-                track.scenario == Scenario::Random && self.picks > 1 && self.rng.chance(SHARE_OF_UNTRIED)
-            }
+            Some(track) => track.scenario == Scenario::Random && (2..=EARLY_RUNS).contains(&self.picks),
             None => self.guided && self.picks <= EARLY_RUNS && self.picks.is_multiple_of(EARLY_EVERY),
         };
         is_due

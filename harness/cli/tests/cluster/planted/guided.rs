@@ -85,8 +85,8 @@ pub fn reads_and_accepts_fail() {
         );
         let done = planted.run(call, 1, &steps);
         assert_eq!(done.code, Some(code), "{call}: {}", done.stderr);
-        let page = crate::support::only_run(&planted.path(call)).join("report.html");
-        let page = std::fs::read_to_string(page).expect("a report");
-        assert!(page.contains(said.split('`').next().unwrap_or(said)), "{said}");
+        let log = crate::support::only_run(&planted.path(call)).join("history.jsonl.zst");
+        let (history, _) = squall::history::runlog::read_log_file(&log).expect("a log");
+        assert!(history.notes.iter().any(|note| note.text.starts_with(said)), "{said}: {:?}", history.notes);
     }
 }

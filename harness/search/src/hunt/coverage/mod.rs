@@ -91,8 +91,9 @@ pub(super) fn add_effort(tried: &mut Tried, effort: Effort) {
         Ok(place) => {
             let own = &mut tried.scenarios[place];
             own.runs += effort.runs;
-            own.cpu_seconds += effort.cpu_seconds;
-            own.failing_cpu_seconds += effort.failing_cpu_seconds;
+            let sum = |a: f64, b: f64| ((a + b) * 100.0).round() / 100.0;
+            own.cpu_seconds = sum(own.cpu_seconds, effort.cpu_seconds);
+            own.failing_cpu_seconds = sum(own.failing_cpu_seconds, effort.failing_cpu_seconds);
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use squall_engine::described::OWN;
+use squall_facts::Reason;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::Effort;
 
@@ -76,13 +77,20 @@ impl Search<'_> {
             self.shared.named_sites.replace(Arc::new(self.coverage.named()));
         }
         // A retry may be of another target than its seed has now.
-        if !has_verdict || !pick.is_fresh() {
+        if !pick.is_fresh() {
             return;
         }
         let behaviour =
             self.record.state.behaviours.entry(self.guide.space.target_of(pick.recipe.seed)).or_default();
+        let is_own = pick.plan.workload.name == OWN;
+        if is_own && observed.reasons.iter().any(|it| matches!(it, Reason::TooFewOk { error: None, .. })) {
+            behaviour.add_shortage(run.operations.total());
+        }
+        if !has_verdict {
+            return;
+        }
         behaviour.add_calls(&layout, &observed.sites, &observed.waits);
-        if outcome == RunOutcome::Pass && pick.plan.workload.name == OWN {
+        if outcome == RunOutcome::Pass && is_own {
             behaviour.add_throughput(observed.throughput);
         }
         if is_timed {

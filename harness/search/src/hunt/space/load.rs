@@ -10,7 +10,7 @@ use squall_engine::described::OWN;
 
 use super::dice::Dice;
 use super::fixed::Open;
-use super::request::{AFFORDABLE, BRIEF, SIZE, SUSTAINED};
+use super::request::{AFFORDABLE, BRIEF, NEEDED, SIZE, SUSTAINED};
 use super::scenario::Scenario;
 use super::steps::share;
 use super::{saturation, timeouts};
@@ -134,6 +134,7 @@ pub(super) fn draw(
         let drawn =
             (dice.pick("operations", sizes.operations)? / divisor).max(OPERATIONS_OF_PART * u64::from(parts));
         let operations = drawn.min(most_operations(plan, dice).max(OPERATIONS_MIN * u64::from(parts)));
+        let operations = operations.max(dice.given(NEEDED).unwrap_or(0));
         if scenario == Scenario::Saturated {
             plan.time_limit = saturation::length(operations, dice)?;
             plan.warm_up = share(plan.time_limit, 0.1);

@@ -8,6 +8,7 @@ use super::scope::ROLE;
 pub(super) const SIZE: &str = "size";
 pub(super) const SUSTAINED: &str = "sustained";
 pub(super) const AFFORDABLE: &str = "affordable";
+pub(super) const NEEDED: &str = "needed";
 pub(super) const RESTARTS: &str = "restarts";
 pub(super) const TIMEOUT: &str = "timeouts.ms";
 pub(super) const CALL: &str = "inputs.call";
@@ -37,6 +38,8 @@ pub struct Hints {
     pub affordable: Option<u64>,
     /// The same for the crashes of a node in each round.
     pub restarts: Option<u64>,
+    /// The fewest operations among which the rarest function is likely to occur.
+    pub needed: Option<u64>,
     /// A timeout of the programs, in milliseconds.
     pub timeout: Option<u64>,
     /// A call of a failpoint that changes nothing, and that the role makes.
@@ -52,6 +55,7 @@ impl Track {
             (SIZE, Some(if self.is_brief { BRIEF } else { FULL }.to_owned())),
             (SUSTAINED, number(hints.sustained)),
             (AFFORDABLE, number(hints.affordable)),
+            (NEEDED, number(hints.needed)),
             (RESTARTS, number(hints.restarts)),
             (TIMEOUT, number(hints.timeout)),
             (CALL, hints.call.clone()),
@@ -62,5 +66,5 @@ impl Track {
 
 /// Whether a choice is the same in all draws for one request, so that skipping seeds cannot avoid it.
 pub fn is_requested(choice: &str) -> bool {
-    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, RESTARTS].contains(&choice)
+    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, NEEDED, RESTARTS].contains(&choice)
 }

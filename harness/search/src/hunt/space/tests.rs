@@ -266,7 +266,9 @@ async fn a_slow_system_gets_the_times_that_it_declares() {
         [plan.ready_limit, plan.warm_up, plan.op_timeout, plan.recovery_limit].map(|time| time.as_millis())
     };
     let keys = "supports: [read, write]\n";
-    assert_eq!(all(&described(keys, json!(null)).await, times), [[30_000, 500, 2000, 60_000]].into());
+    let mut paced = described(keys, json!(null)).await;
+    paced.retain(|draw| draw.choices["scenario"] != "saturated");
+    assert_eq!(all(&paced, times), [[30_000, 500, 2000, 60_000]].into());
     let slow =
         format!("{keys}vary: {{ready_limit: 3min, warm_up: 9s, op_timeout: 7s, recovery_limit: 2min}}");
     assert_eq!(all(&described(&slow, json!(null)).await, times), [[180_000, 9000, 7000, 120_000]].into());

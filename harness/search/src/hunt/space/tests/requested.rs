@@ -5,23 +5,30 @@ use crate::hunt::effects::planned;
 
 const STORE: &str = "supports: [read, write]\n";
 
-/// Runs of a described store in both sizes of a scenario.
-async fn requested(keys: &str, scenario: Scenario, hints: Hints) -> Vec<RunPlan> {
+/// What `look` finds in the space of a description.
+pub(super) async fn in_space<T>(description: &str, look: impl FnOnce(&Space<'_>) -> T) -> T {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("target.yaml");
-    std::fs::write(&path, format!("{SERVER}{keys}")).unwrap();
+    std::fs::write(&path, description).unwrap();
     let (targets, provider) = (vec![Choice::named(path.to_str().unwrap())], "simulated".parse().unwrap());
     let registry = squall_campaign::internal::reading_once(Registry::default());
     let campaign = Campaign { targets, provider, ..Campaign::to_hunt() };
-    let space = Space::prepare(&registry, campaign, &Fixed::default()).await.unwrap();
-    let tracks = Vec::from_iter(space.tracks().into_iter().filter(|it| it.scenario == scenario));
-    let draw = |(seed, track)| {
-        let choices = space.choices_for(seed, track, &hints)?;
-        let draw = space.draw_with(seed, &choices);
-        assert_eq!(draw.choices, choices, "a recipe repeats its run");
-        Some(draw.plan)
-    };
-    (0..12).zip(tracks.iter().cycle()).filter_map(draw).collect()
+    look(&Space::prepare(&registry, campaign, &Fixed::default()).await.unwrap())
+}
+
+/// Runs of a described store in both sizes of a scenario.
+async fn requested(keys: &str, scenario: Scenario, hints: Hints) -> Vec<RunPlan> {
+    in_space(&format!("{SERVER}{keys}"), |space| {
+        let tracks = Vec::from_iter(space.tracks().into_iter().filter(|it| it.scenario == scenario));
+        let draw = |(seed, track)| {
+            let choices = space.choices_for(seed, track, &hints)?;
+            let draw = space.draw_with(seed, &choices);
+            assert_eq!(draw.choices, choices, "a recipe repeats its run");
+            Some(draw.plan)
+        };
+        (0..12).zip(tracks.iter().cycle()).filter_map(draw).collect()
+    })
+    .await
 }
 
 #[tokio::test]
@@ -76,4 +83,12 @@ async fn a_system_that_survives_no_crash_can_still_be_stopped() {
 async fn a_hint_that_does_not_fit_leaves_its_scenario_possible() {
     let hints = Hints { call: Some("read".into()), ..Hints::default() };
     assert_eq!(requested(&format!("{STORE}vary: {{nodes: [2]}}"), Scenario::Inputs, hints).await.len(), 12);
+}
+
+#[tokio::test]
+async fn a_run_gets_the_operations_that_its_verdict_needs_whatever_they_cost() {
+    let hints = Hints { needed: Some(600), affordable: Some(60), ..Hints::default() };
+    let plans = requested(STORE, Scenario::Random, hints).await;
+    let operations = plans.iter().map(|plan| (plan.rate.0.unwrap() * plan.time_limit.as_secs_f64()) as u64);
+    assert_eq!(operations.min(), Some(600));
 }

@@ -31,18 +31,24 @@ async fn replicas_in_one_role_get_the_runs_that_they_get_without_it() {
 #[tokio::test]
 async fn a_run_draws_a_role_and_then_trouble_within_it() {
     let draws = with_roles(APPLICATION).await;
-    let scenarios = |roles: &[&str]| {
-        let of_role = draws.iter().filter(|draw| roles.contains(&&*draw.choices["role"]));
-        Vec::from_iter(of_role.map(|draw| &*draw.choices["scenario"]).collect::<BTreeSet<_>>())
-    };
-    assert_eq!(
-        scenarios(&["db", "locks"]),
-        ["crashes", "elections", "filled", "races", "random", "rotation", "takeovers", "tears"]
-    );
-    assert_eq!(scenarios(&["app", "cache"]), ["crashes", "races", "random", "tears"]);
-    assert_eq!(scenarios(&["all"]), ["random"]);
+    let possible = requested::in_space(&format!("{CLIENT}{APPLICATION}"), |space| {
+        let is_possible = |it: &Track| it.is_brief && space.choices_for(1, it, &Hints::default()).is_some();
+        BTreeSet::from_iter(
+            space.tracks().into_iter().filter(is_possible).map(|it| (it.role, it.scenario.to_string())),
+        )
+    })
+    .await;
+    let scenarios =
+        |role: &str| Vec::from_iter(possible.iter().filter(|it| it.0 == role).map(|it| &*it.1)).join(" ");
+    let of_replicas = "errors filled inputs races random rotation saturated takeovers tears timeouts";
+    assert_eq!(scenarios("db"), format!("crashes elections {of_replicas}"));
+    assert_eq!(scenarios("locks"), format!("crashes {of_replicas}"));
+    assert_eq!(scenarios("app"), "crashes filled inputs races random saturated tears timeouts");
+    assert_eq!(scenarios("cache"), "crashes errors filled inputs races random saturated tears timeouts");
+    assert_eq!(scenarios("all"), "random");
     for Draw { plan, choices } in &draws {
         let role = choices["role"].as_str();
+        assert!(possible.contains(&(role.to_owned(), choices["scenario"].clone())), "{choices:?}");
         let of_scenario = plan.schedule.iter().take(usize::from(choices["scenario"] != "random"));
         for fault in plan.faults.iter().chain(of_scenario.flat_map(|step| &step.faults)) {
             assert_eq!(fault.options["on"].as_str().unwrap_or("all"), role, "{plan:?}");
@@ -50,7 +56,8 @@ async fn a_run_draws_a_role_and_then_trouble_within_it() {
                 || fault.options["targets"] == json!(["leader"])
                 || fault.options["shapes"] == json!(["isolate-leader"]);
             assert!(!wants_leader || ["db", "all"].contains(&role), "{plan:?}");
-            assert!(!fault.name.starts_with("disk-") || !["app", "cache"].contains(&role), "{plan:?}");
+            let is_spared = role == "app" || role == "cache" && choices["scenario"] != "errors";
+            assert!(!fault.name.starts_with("disk-") || !is_spared, "{plan:?}");
         }
     }
 }

@@ -35,6 +35,7 @@ const FOR_NEW_PLACES: [(Scenario, &str); 3] = [
     (Scenario::Tears, "failpoint-torn-write"),
 ];
 const NEW_PLACES_FACTOR: f64 = 2.5;
+const SHARE_OF_TEARS: f64 = 0.5;
 
 /// A run that is about to start.
 #[derive(Clone, Debug)]
@@ -118,11 +119,7 @@ impl<'a> Guide<'a> {
             let track = self.track(state, coverage);
             match (self.best(track.as_ref(), state), track) {
                 (Some(pick), _) => break pick,
-                (None, track) => self.tracks.retain(|it| {
-                    track.as_ref().is_none_or(|gone| {
-                        (it.target, &it.role, it.scenario) != (gone.target, &gone.role, gone.scenario)
-                    })
-                }),
+                (None, track) => track.iter().for_each(|it| self.give_up(it)),
             }
         };
         self.taken.retain(|seed| state.seeds.first_free(*seed) == *seed);
@@ -134,6 +131,19 @@ impl<'a> Guide<'a> {
         state.effects.begin(&pick.plan);
         pick.track.iter().for_each(|track| state.shares.begin(track));
         pick
+    }
+
+    /// Drops an impossible scenario from its role. A role without replicas has only its disks to keep data, so torn writes get
+    /// [`SHARE_OF_TEARS`] of the time of `rotation` there.
+    fn give_up(&mut self, gone: &Track) {
+        let is_of =
+            |it: &Track, scenario| (it.target, &it.role, it.scenario) == (gone.target, &gone.role, scenario);
+        let dropped = Vec::from_iter(self.tracks.extract_if(.., |it| is_of(it, gone.scenario)));
+        let heirs = self
+            .tracks
+            .iter_mut()
+            .filter(|it| gone.scenario == Scenario::Rotation && is_of(it, Scenario::Tears));
+        heirs.zip(dropped).for_each(|(heir, dropped)| heir.weight += dropped.weight * SHARE_OF_TEARS);
     }
 
     /// The track whose turn it is, among those of the next seed's target.

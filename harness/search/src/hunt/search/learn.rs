@@ -40,7 +40,8 @@ impl Search<'_> {
         };
         let state = &mut self.record.state;
         if let Some(track) = &pick.track {
-            let guess = if track.is_brief { 1.0 } else { FULL_COST };
+            // A brief run uses up as much of `--seeds` as a full one.
+            let guess = if track.is_brief || self.options.seeds.is_some() { 1.0 } else { FULL_COST };
             state.shares.charge(
                 track,
                 if is_timed { cpu.as_secs_f64().max(COST_MIN) } else { guess },

@@ -355,11 +355,20 @@ impl Harm for Reset {
 /// Connections that are open die without a word: nothing of them arrives, and nobody is told. New ones work.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub(crate) struct HalfOpen {}
+pub(crate) struct HalfOpen {
+    /// Whether those connections stay dead after the fault; default: only with `between`.
+    permanent: Option<bool>,
+}
 
 impl Harm for HalfOpen {
     const NAME: &'static str = "half-open";
     const COUNTED: &'static str = "silenced";
+
+    /// `between` names the place of a middlebox, which never remembers a connection again. Campaigns use the other aims to hold
+    /// requests back.
+    fn is_permanent(&self, is_between: bool) -> bool {
+        self.permanent.unwrap_or(is_between)
+    }
 
     fn variations() -> FaultVariations {
         hunted(1, 2, &[], &[])

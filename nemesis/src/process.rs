@@ -157,19 +157,22 @@ async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>
 }
 
 /// Ends one program of these nodes until the fault ends. Without a `grace` period it is killed at once.
-pub(crate) async fn end_program(
+pub(crate) fn end_program(
     nodes: Vec<usize>,
     program: &str,
     grace: std::time::Duration,
     on: &Injection,
 ) -> Result<Box<dyn Injected>, Error> {
-    let mut ended = 0;
-    for &node in &nodes {
-        ended += usize::from(on.deployment.hold_program_down(on.id, node, program, grace).await?.is_some());
-    }
     let how = if grace.is_zero() { "killed" } else { "stopped" };
     let description = format!("{how} `{program}` on {}", names(&on.deployment, &nodes));
-    Ok(held(nodes, description, move |nodes, on| async move {
+    let (on, program) = (on.clone(), program.to_owned());
+    Ok(crate::background::Background::start(nodes.clone(), description, move |stop| async move {
+        let mut ended = 0;
+        for &node in &nodes {
+            ended +=
+                usize::from(on.deployment.hold_program_down(on.id, node, &program, grace).await?.is_some());
+        }
+        stop.stopped().await;
         for &node in &nodes {
             on.deployment.let_program_up(on.id, node).await?;
         }

@@ -5,19 +5,21 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value as Json};
+use squall_cluster::connections::Forgetting;
 use squall_cluster::{Capability, DelayShape, Endpoint, LinkCounters, LinkPolicy};
 use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
 use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection};
 
-use crate::aim::AimedLinks;
+use crate::aim::{AimedLinks, PORT};
 use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
@@ -47,6 +49,11 @@ pub(crate) trait Harm:
     /// How a hunt uses the fault.
     fn variations() -> FaultVariations {
         FaultVariations::default()
+    }
+
+    /// Whether the open connections of its links never work again.
+    fn is_permanent(&self, _is_between: bool) -> bool {
+        false
     }
 
     /// Rejects invalid options.
@@ -149,7 +156,17 @@ impl<H: Harm> Fault for OnLinks<H> {
         let book = deployment.links()?;
         let before: Vec<u64> = links.iter().map(|(a, b)| H::harmed(&book.counters(*a, *b))).collect();
         book.lay(on.id, links.iter().map(|(a, b)| (*a, *b, policy)).collect()).await?;
-        let description = format!("{} traffic {which}", H::describe(plan)?);
+        let mut description = format!("{} traffic {which}", H::describe(plan)?);
+        // A provider of a custom binary has only the policy.
+        let is_between =
+            AimedLinks::of(plan)?.is_some_and(|it| it.sides.len() > 1) && book.connections().is_ok();
+        let is_permanent = self.harm.is_permanent(is_between);
+        let dead = if is_permanent {
+            forget(deployment, &links, field(plan, PORT)?, Duration::ZERO, false)?
+        } else {
+            0
+        };
+        description.push_str(if is_permanent { ", for ever" } else { "" });
         Ok(held(victims, description, move |_, on| async move {
             let book = on.deployment.links()?;
             let harmed: u64 = links
@@ -161,8 +178,9 @@ impl<H: Harm> Fault for OnLinks<H> {
             let mut measured = Map::new();
             measured.insert("links_harmed".into(), links.len().into());
             measured.insert(format!("packets_{}", H::COUNTED), harmed.into());
+            measured.extend(is_permanent.then(|| ("ends_silenced".to_owned(), dead.into())));
             Ok(Evidence {
-                effective: harmed > 0,
+                effective: harmed + dead > 0,
                 description: format!(
                     "{harmed} packets {} on {} directed links",
                     H::COUNTED.replace('_', " "),
@@ -226,6 +244,18 @@ pub(crate) fn around(
     links.sort_unstable();
     links.dedup();
     links
+}
+
+/// Makes these links forget connections as [`Forgetting`] says. Returns how many, once for each direction.
+pub(crate) fn forget(
+    deployment: &Deployment,
+    links: &[(Endpoint, Endpoint)],
+    port: Option<u16>,
+    idle: Duration,
+    resets: bool,
+) -> Result<u64, Error> {
+    let connections = deployment.links()?.connections()?;
+    links.iter().map(|&link| Ok(connections.forget(Forgetting { link, port, idle, resets })?)).sum()
 }
 
 /// Cuts these links for a fault.

@@ -13,20 +13,25 @@ use crate::clock::Clock;
 use crate::damage::{BitFlip, Truncate};
 use crate::disk::OnDisk;
 use crate::disk_harms::{DiskErrors, DiskFull, LostFsync, SlowDisk, StaleRead};
+use crate::dns::Dns;
 use crate::failpoint::{Errors, Failpoints, Kills, PowerLosses, Stalls, TornWrites};
 use crate::flap::Flap;
 use crate::harms::{Bandwidth, Corrupt, Delay, Duplicate, HalfOpen, Loss, Reorder, Reset};
+use crate::idle::IdleTimeout;
 use crate::limits::{Cpu, Memory};
 use crate::lost_reply::LostReply;
 use crate::maintenance::Maintain;
 use crate::members::Membership;
+use crate::new_address::NewAddress;
 use crate::partition::Partition;
 use crate::power::{PowerLoss, TornWrite};
 use crate::process::{Kill, Pause, RestartAll};
 use crate::quality::OnLinks;
+use crate::requests::{CutReply, OnRequests, RepeatRequest, RequestError, SlowRequest};
 use crate::restarts::{CrashLoop, GracefulStop, RollingRestart};
 use crate::restore::Restore;
 use crate::rotate::Rotate;
+use crate::shortage::{Descriptors, OomKill};
 use crate::threads::Threads;
 use crate::topple::Topple;
 use crate::upgrade::Upgrade;
@@ -285,6 +290,60 @@ pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
             "restarts every node with other options, such as another version",
             "nodes, and a target that can be upgraded",
             "faults: [{upgrade: {to: {heartbeat: 40ms}}}]",
+        ),
+        on_links::<OnRequests<RequestError>>(
+            "request-error",
+            "answers requests with an error of HTTP (503), gRPC, Redis, PostgreSQL or MySQL",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{request-error: {route: /orders/*, error: 503, first: 2}}]",
+        ),
+        on_links::<OnRequests<SlowRequest>>(
+            "slow-request",
+            "delays single requests, their replies, or the bodies of those",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{slow-request: {command: COMMIT, delay: 5s, when: after}}]",
+        ),
+        on_links::<OnRequests<CutReply>>(
+            "cut-reply",
+            "closes the connection in the middle of a reply",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{cut-reply: {method: GET, share: 0.2}}]",
+        ),
+        on_links::<OnRequests<RepeatRequest>>(
+            "repeat-request",
+            "delivers a request twice, as a proxy with retries does",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{repeat-request: {method: POST, nth: 3}}]",
+        ),
+        on_links::<IdleTimeout>(
+            "idle-timeout",
+            "forgets idle TCP connections for ever, as a NAT or a firewall does",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{idle-timeout: {idle: 2s, reset: true}}]",
+        ),
+        on_links::<Dns>(
+            "dns",
+            "makes lookups of the nodes' names fail, take long or give a stale answer",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{dns: {kinds: [not-found, slow], delay: 3s}}]",
+        ),
+        on_nodes::<NewAddress>(
+            "new-address",
+            "kills a node's programs, and brings them back with another address behind its name",
+            "the provider `local` or `simulated`",
+            "faults: [{new-address: {targets: [one]}}]",
+        ),
+        on_nodes::<OomKill>(
+            "oom-kill",
+            "kills one process of a node and leaves the others, as Linux does for lack of memory",
+            "the provider `local` or `simulated`",
+            "faults: [{oom-kill: {targets: [one]}}]",
+        ),
+        on_nodes::<Descriptors>(
+            "descriptors",
+            "makes a node's processes run out of file descriptors (EMFILE)",
+            "the provider `local` or `simulated`",
+            "faults: [{descriptors: {room: 2}}]",
         ),
     ]
 }

@@ -14,7 +14,6 @@ use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, Stop, units};
 
 use crate::background::{Background, sleep};
-use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
 use crate::variations::{hunted, only};
@@ -135,12 +134,14 @@ impl Fault for GracefulStop {
         let deployment = &on.deployment;
         let nodes = resolve(plan, deployment)?;
         let grace = seconds(plan, "grace_seconds")?;
-        let mut ends = Vec::new();
-        for &node in &nodes {
-            ends.extend(deployment.hold_down_gently(on.id, node, grace).await?);
-        }
-        let description = format!("stopped {}", names(deployment, &nodes));
-        Ok(held(nodes, description, move |nodes, on| async move {
+        let (on, description) = (on.clone(), format!("stopped {}", names(deployment, &nodes)));
+        // The fault begins with the signal, because what a program does while it shuts down belongs to it.
+        Ok(Background::start(nodes.clone(), description, move |stop| async move {
+            let mut ends = Vec::new();
+            for &node in &nodes {
+                ends.extend(on.deployment.hold_down_gently(on.id, node, grace).await?);
+            }
+            stop.stopped().await;
             let gone = nodes.iter().all(|&node| on.deployment.running(node) == 0);
             for &node in &nodes {
                 on.deployment.let_up(on.id, node).await?;

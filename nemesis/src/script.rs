@@ -157,6 +157,10 @@ impl Script {
 
 #[async_trait]
 impl Nemesis for Script {
+    fn kinds(&self) -> Vec<String> {
+        self.steps.iter().flat_map(|s| &s.faults).map(|f| f.name().to_owned()).collect()
+    }
+
     fn needs(&self) -> BTreeSet<Capability> {
         self.steps.iter().flat_map(|s| &s.faults).flat_map(|f| f.needs()).collect()
     }
@@ -374,6 +378,10 @@ pub struct Together(
 
 #[async_trait]
 impl Nemesis for Together {
+    fn kinds(&self) -> Vec<String> {
+        self.0.iter().flat_map(|n| n.kinds()).collect()
+    }
+
     fn needs(&self) -> BTreeSet<Capability> {
         self.0.iter().flat_map(|n| n.needs()).collect()
     }

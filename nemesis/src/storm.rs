@@ -116,6 +116,10 @@ impl Storm {
 
 #[async_trait]
 impl Nemesis for Storm {
+    fn kinds(&self) -> Vec<String> {
+        self.faults.iter().map(|f| f.name().to_owned()).collect()
+    }
+
     fn needs(&self) -> BTreeSet<Capability> {
         self.faults.iter().flat_map(|f| f.needs()).collect()
     }

@@ -1,8 +1,9 @@
 //! Rolling upgrades: each node is stopped gracefully and restarted on the same data with another version or
-//! configuration, once the previous node is ready. The upgrade is not undone.
+//! configuration, once the previous node is ready. The nodes are spread over the
+//! fault, so that both versions serve side by side. The upgrade is not undone.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
@@ -12,7 +13,7 @@ use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
 use squall_engine::{Error, Injection};
 
-use crate::background::Background;
+use crate::background::{Background, sleep};
 use crate::restarts::{counts, serves};
 use crate::validate::Validate;
 use crate::victims::{Victims, counted, draw, resolve};
@@ -27,6 +28,8 @@ pub(crate) struct Upgrade {
 }
 
 const GRACE: Duration = squall_engine::described::STOP_GRACE;
+/// The share of the fault over which the restarts are spread. The rest allows for slow starts.
+const SPREAD: f64 = 0.8;
 
 impl Validate for Upgrade {}
 
@@ -69,8 +72,9 @@ impl Fault for Upgrade {
         let (on, these) = (on.clone(), nodes.clone());
         Ok(Background::start(nodes, description, |stop| async move {
             let (mut started, mut served) = (0, 0);
-            for node in these {
-                if stop.is_stopped() {
+            let (begun, turn) = (Instant::now(), on.lasts.mul_f64(SPREAD) / these.len().max(1) as u32);
+            for (node, number) in these.into_iter().zip(0..) {
+                if !sleep(&stop, (turn * number).saturating_sub(begun.elapsed())).await || stop.is_stopped() {
                     break;
                 }
                 on.deployment.hold_down_gently(on.id, node, GRACE).await?;

@@ -183,7 +183,15 @@ impl Registry {
 
     /// Makes a fault from its name and options.
     pub fn make_fault(&self, name: &str, options: &Json) -> anyhow::Result<Arc<dyn Fault>> {
+        if self.is_of_description(name) {
+            return Ok(squall_nemesis::internal::own_fault(name, options)?);
+        }
         Ok((find("fault", &self.faults, name)?.build)(options)?)
+    }
+
+    /// Whether only a description can define a fault with this name.
+    pub(crate) fn is_of_description(&self, fault: &str) -> bool {
+        fault.starts_with(crate::campaign::OWN) && self.faults.iter().all(|kind| kind.name != fault)
     }
 }
 

@@ -36,6 +36,12 @@ pub trait Clock: Send + Sync + std::fmt::Debug {
     /// Changes it at once; programs see it at their next reading.
     async fn change(&self, change: ClockChange) -> Result<(), Error>;
 
+    /// Moves what counts as true time by so many nanoseconds. All clocks of a cluster get the same, before any program starts.
+    #[doc(hidden)]
+    fn set_date(&self, _offset_nanos: i64) -> Result<(), Error> {
+        Err(Error::Unavailable("this provider cannot choose the date; use `local` or `simulated`".into()))
+    }
+
     /// How it stands. Cheap.
     fn read(&self) -> ClockReading;
 

@@ -2,7 +2,17 @@
 //!
 //! These types connect squall's own faults to its own providers. They are not part of the stable API.
 
-use crate::{Endpoint, Error, LinkPolicy};
+use std::io;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::net::TcpStream;
+
+use crate::network::{NameCommand, NameReply};
+use crate::{ClientNet, Endpoint, Error, LinkPolicy};
 
 /// The fault that needs [`Connections`].
 pub const LOST_REPLY: &str = "lost-reply";
@@ -45,11 +55,51 @@ impl ReplyRule {
             && self.from.contains(&from.0)
             && self.to.contains(&to.0)
             && !payload.is_empty()
+            && !squall_link::tls::is_handshake(payload)
             && (pattern.is_empty() || payload.windows(pattern.len()).any(|part| part == pattern))
     }
 }
 
+/// Selects open connections whose packets a directed link never carries again.
+#[derive(Clone, Copy, Debug)]
+pub struct Forgetting {
+    pub link: (Endpoint, Endpoint),
+    /// The port of either end.
+    pub port: Option<u16>,
+    /// How long the link must have carried nothing of them. A network may measure that only from its first such request.
+    pub idle: Duration,
+    /// Whether their packets are answered by a reset, instead of dropped.
+    pub resets: bool,
+}
+
+/// A connection that was cut in two in front of its server. Both programs still see each other's addresses, and the faults of
+/// their link apply to the client's half.
+pub struct Halves {
+    pub from: Endpoint,
+    /// The server's node and address.
+    pub to: (usize, SocketAddr),
+    pub client: TcpStream,
+    pub server: Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>,
+}
+
+impl std::fmt::Debug for Halves {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Halves").field("from", &self.from).field("to", &self.to).finish_non_exhaustive()
+    }
+}
+
+/// The source of diverted connections.
+#[async_trait]
+pub trait Diversion: Send + Sync {
+    async fn next(&self) -> io::Result<Halves>;
+}
+
+fn only_built_in<T>(what: &str) -> Result<T, Error> {
+    Err(Error::Unavailable(format!("this network cannot {what}; use `local` or `simulated`")))
+}
+
 /// Control over the connections of a network.
+#[async_trait]
 pub trait Connections: Send + Sync {
     /// Replaces all port policies.
     fn set_ports(&self, policies: &[PortPolicy]) -> Result<(), Error>;
@@ -64,6 +114,21 @@ pub trait Connections: Send + Sync {
     /// before it has changed. With `only_values`, HTTP statuses and the keys of JSON stay, so that the replies can be parsed.
     fn falsify_replies(&self, _rule: &ReplyRule, _only_values: bool) -> Result<u64, Error> {
         Err(Error::Unavailable("only the simulation can change replies".into()))
+    }
+
+    /// Returns how many connections were forgotten just now. Healing does not bring them back.
+    fn forget(&self, _which: Forgetting) -> Result<u64, Error> {
+        only_built_in("forget connections")
+    }
+
+    /// From now on, hands over each connection that a node accepts from another host, unless it is from the `spared` slot.
+    async fn divert(&self, _spared: usize, _net: Arc<dyn ClientNet>) -> Result<Box<dyn Diversion>, Error> {
+        only_built_in("divert connections")
+    }
+
+    /// Instructs the name server.
+    fn names(&self, _command: NameCommand) -> Result<NameReply, Error> {
+        only_built_in("change names")
     }
 
     /// How many connections `to` has accepted from `from`, for a network whose counters of bytes leave out headers.

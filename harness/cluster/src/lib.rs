@@ -34,6 +34,8 @@ mod node;
 mod placeholders;
 #[doc(hidden)]
 pub mod private_folders;
+#[doc(hidden)]
+pub mod processes;
 mod program;
 mod provider;
 mod random;

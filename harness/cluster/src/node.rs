@@ -154,6 +154,12 @@ pub trait Node: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// Control over its single processes, if the provider sees them.
+    #[doc(hidden)]
+    fn processes(&self) -> Option<&dyn crate::processes::Processes> {
+        None
+    }
+
     /// The search for the states in which a crash can leave its data directory, if the provider has one.
     #[doc(hidden)]
     fn crash_states(&self) -> Option<Arc<dyn crate::crash_states::CrashStates>> {

@@ -11,7 +11,7 @@ use async_trait::async_trait;
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::container::Container;
-use crate::network::Networking;
+use crate::network::{Naming, Networking};
 use crate::support::{self, Lack};
 use crate::{Capability, Error, Links, Node, Probe};
 
@@ -52,6 +52,10 @@ pub struct NodeName {
     #[doc(hidden)]
     #[serde(default)]
     pub networking: Networking,
+    /// How it finds the other nodes.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub naming: Naming,
 }
 
 impl NodeName {
@@ -63,6 +67,7 @@ impl NodeName {
             aliases: Vec::new(),
             container: None,
             networking: Networking::default(),
+            naming: Naming::Hosts,
         }
     }
 

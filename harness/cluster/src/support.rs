@@ -22,6 +22,8 @@ pub enum Need {
     Interception,
     /// Faults on single connections and ports.
     Connections,
+    /// Faults on single processes.
+    Processes,
     Capability(Capability),
     /// The faults with this trait, whose capabilities the provider has.
     Fault(Trait),
@@ -35,6 +37,8 @@ const NO_INTERCEPTION: Lack = (
     "does not intercept system calls; use `provider: simulated` with a target that runs programs",
 );
 const NO_CONNECTIONS: Lack = (Need::Connections, "does not see TCP connections; use `local` or `simulated`");
+const NO_PROCESSES: Lack =
+    (Need::Processes, "does not see the single processes of a node; use `local` or `simulated`");
 const NO_MAELSTROM: Lack = (
     Need::MaelstromNodes,
     "cannot run nodes of Maelstrom; give them a campaign of their own, with `maelstrom` or `simulated`",
@@ -53,7 +57,10 @@ const NO_DISK: &str = "gives the nodes no disk of their own; use `simulated`";
 
 /// What a provider of a custom binary is known to lack.
 pub(crate) fn custom(runs_in_simulator: bool) -> Vec<Lack> {
-    [NO_INTERCEPTION, NO_CONNECTIONS].into_iter().chain(runs_in_simulator.then_some(NO_CAPTURE)).collect()
+    [NO_INTERCEPTION, NO_CONNECTIONS, NO_PROCESSES]
+        .into_iter()
+        .chain(runs_in_simulator.then_some(NO_CAPTURE))
+        .collect()
 }
 
 pub const LOCAL: &[Lack] = &[NO_INTERCEPTION, NO_MAELSTROM];
@@ -76,6 +83,7 @@ pub const WITH_NAMES: &[Lack] = &[(
 pub const SSH: &[Lack] = &[
     NO_INTERCEPTION,
     NO_CONNECTIONS,
+    NO_PROCESSES,
     NO_MAELSTROM,
     NO_CAPTURE,
     (Need::Images, "cannot run images; use `local` or `simulated`"),
@@ -99,6 +107,7 @@ pub const ON_IPV4_HOSTS: &[Lack] =
 pub const ATTACH: &[Lack] = &[
     NO_INTERCEPTION,
     NO_CONNECTIONS,
+    NO_PROCESSES,
     NO_MAELSTROM,
     NO_CAPTURE,
     (
@@ -117,7 +126,7 @@ pub const ATTACH: &[Lack] = &[
 
 /// What Maelstrom's network lacks, on its own provider and in a simulation.
 pub const MAELSTROM_NETWORK: &[Lack] =
-    &[NO_INTERCEPTION, NO_CONNECTIONS, (Need::Fault(Trait::Tcp), ONLY_MESSAGES)];
+    &[NO_INTERCEPTION, NO_CONNECTIONS, NO_PROCESSES, (Need::Fault(Trait::Tcp), ONLY_MESSAGES)];
 
 /// What the provider `maelstrom` lacks beside [`MAELSTROM_NETWORK`].
 pub const MAELSTROM_PROCESSES: &[Lack] = &[
@@ -148,6 +157,7 @@ pub fn lacks_fault(provider: &dyn Provider, fault: &str) -> Option<String> {
 pub fn refusal(provider: &dyn Provider, fault: &str) -> Option<String> {
     let need = Trait::Interception.is_of(fault).then_some(Need::Interception);
     let need = need.or(Trait::Connections.is_of(fault).then_some(Need::Connections));
+    let need = need.or(Trait::Processes.is_of(fault).then_some(Need::Processes));
     need.and_then(|need| lack(provider, need)).or_else(|| provider.refuses(fault))
 }
 

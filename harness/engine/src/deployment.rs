@@ -9,6 +9,7 @@ pub(crate) mod layers;
 pub(crate) mod leader;
 pub(crate) mod lifecycle;
 pub mod losses;
+pub(crate) mod proxy;
 pub(crate) mod published;
 pub(crate) mod ready;
 pub(crate) mod taps;
@@ -70,6 +71,7 @@ pub struct Deployment {
     pub ready_limit: Duration,
     /// The leaders of roles by their names, except the one that `leader` has.
     pub(crate) role_leaders: BTreeMap<String, LeaderView>,
+    proxy: proxy::Proxy,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
     wants: Vec<AsyncMutex<Wants>>,
@@ -149,6 +151,7 @@ impl Deployment {
             client_host: None,
             job_hosts: Vec::new(),
             signals: Arc::default(),
+            proxy: Default::default(),
             taps: Default::default(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
@@ -508,6 +511,7 @@ impl Deployment {
     async fn heal_links(&self) -> Result<(), Error> {
         let Some(layers) = &self.links else { return Ok(()) };
         layers.clear().await?;
+        proxy::heal(self)?;
         let ends = self.endpoints();
         for &from in &ends {
             for &to in &ends {

@@ -18,14 +18,15 @@ use std::time::Duration;
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_cluster::{Exit, NodeName};
+use squall_cluster::{Exit, NodeName, Program};
 pub use squall_facts::UNTESTED;
 use squall_history::Event;
+pub use squall_requests::KeyFiles;
 
 #[doc(hidden)]
 pub use crate::deployment::lifecycle::STOP_GRACE;
 pub use crate::deployment::lifecycle::{HealthLimits, Lifecycle};
-use crate::protocol::{Maintenance, Members, Status, Target, Via};
+use crate::protocol::{Layout, Maintenance, Members, Status, Target, Via};
 use crate::seed::Seed;
 pub use crate::watch::traffic::TrafficSince;
 use crate::{Deployment, Error, Operation, Stop};
@@ -185,6 +186,21 @@ pub trait Described: Send + Sync {
         Vec::new()
     }
 
+    /// What a node presents in TLS, if its role says so.
+    fn tls(&self, _node: usize, _layout: &Layout) -> Option<KeyFiles> {
+        None
+    }
+
+    /// The names of the faults that a node's role defines.
+    fn own_faults(&self, _node: usize) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The commands of one of them.
+    fn own_fault(&self, _name: &str, _node: usize, _layout: &Layout) -> Option<FaultCommands> {
+        None
+    }
+
     /// The keys of the whole system.
     fn keys(&self) -> SystemKeys {
         SystemKeys::default()
@@ -205,6 +221,18 @@ pub trait Described: Send + Sync {
     fn test_hosts(&self) -> Option<Vec<usize>> {
         None
     }
+}
+
+/// The beginning of the name of a fault that a description or a cluster file defines.
+pub const OWN_FAULT: &str = "own-";
+
+/// The commands of such a fault for one node.
+#[derive(Clone, Debug)]
+pub struct FaultCommands {
+    pub begin: Program,
+    pub end: Program,
+    /// Succeeds while the fault is in effect, and only then.
+    pub prove: Program,
 }
 
 /// A port of `localhost` on the clients' host that leads to a node.
@@ -282,6 +310,7 @@ pub struct Group<'a> {
     pub status: Option<&'a dyn Status>,
     pub members: Option<&'a dyn Members>,
     pub maintenance: Option<&'a dyn Maintenance>,
+    described: Option<&'a dyn Described>,
 }
 
 impl std::fmt::Debug for Group<'_> {
@@ -300,6 +329,7 @@ impl<'a> Group<'a> {
                 status: described.status_of(node),
                 members: described.members_of(node),
                 maintenance: described.maintenance_of(node),
+                described: Some(described),
             },
             None => Group {
                 name: target.name(),
@@ -307,6 +337,7 @@ impl<'a> Group<'a> {
                 status: target.status(),
                 members: target.members(),
                 maintenance: target.maintenance(),
+                described: target.described(),
             },
         }
     }
@@ -322,6 +353,11 @@ impl<'a> Group<'a> {
     /// Its nodes in a cluster of this size.
     pub fn nodes(&self, cluster: usize) -> Range<usize> {
         self.role.map_or(0..cluster, |role| role.nodes.clone())
+    }
+
+    /// The names of the faults that its description defines.
+    pub fn own_faults(&self) -> Vec<String> {
+        self.described.map(|it| it.own_faults(self.nodes(0).start)).unwrap_or_default()
     }
 
     /// The names of its maintenance tasks.

@@ -469,6 +469,12 @@ pub trait Nemesis: Send + Sync + Debug {
     /// What the provider must offer.
     fn needs(&self) -> BTreeSet<Capability>;
 
+    /// The names of its faults, for which the cluster is prepared.
+    #[doc(hidden)]
+    fn kinds(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Refuses a target that cannot take its faults.
     fn fits(&self, target: &dyn Target) -> Result<(), Error>;
 

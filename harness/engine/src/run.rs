@@ -9,6 +9,7 @@ pub(crate) mod criteria;
 pub(crate) mod final_phase;
 pub(crate) mod floors;
 pub(crate) mod opening;
+mod preparation;
 pub(crate) mod progress;
 mod recovery;
 pub(crate) mod selection;
@@ -31,7 +32,7 @@ use tokio::task::JoinSet;
 
 use crate::Error;
 use crate::deployment::Deployment;
-use crate::deployment::ready;
+use crate::deployment::{proxy, ready};
 use crate::described::{self, OWN, TestCommands, UNTESTED, client_nodes, needs_no_client};
 use crate::generator::{Context, Generator, Rate};
 use crate::protocol::{Layout, Nemesis, NodeLayout, Setting, Target, Workload};
@@ -50,6 +51,8 @@ use crate::watch::longlogs::LongLogs;
 use crate::watch::notes::{header, keep_messages, note_trouble};
 use crate::watch::room::Room;
 use crate::watch::{exits, monitor, traffic};
+#[doc(hidden)]
+pub use preparation::Preparation;
 use recovery::Recovery;
 #[doc(hidden)]
 pub use sequel::Sequel;
@@ -198,7 +201,8 @@ async fn run_phases(
     progress.phase("provision");
     let mut needs = sequel.as_ref().map_or_else(|| spec.nemesis.needs(), |it| it.needs.clone());
     needs.insert(Capability::Nodes);
-    let hosts = spec.target.described().map(described::Described::hosts).unwrap_or_default();
+    let mut hosts = spec.target.described().map(described::Described::hosts).unwrap_or_default();
+    Preparation::of(&spec).ask(provider, spec.nodes, &mut hosts, &mut needs);
     let wanted = ClusterSpec {
         nodes: spec.nodes.max(hosts.len()),
         clients: spec.workers + 1,
@@ -269,6 +273,8 @@ struct ActiveRun<'a> {
     writing: Writing,
     progress: Progress,
     background: JoinSet<()>,
+    // It outlives the programs, which would otherwise log their lost connections.
+    proxy: JoinSet<()>,
     // Whether the cluster was already running; if so, the run neither starts nor stops it.
     found: bool,
     // Whether the cluster has served: an exit before that is a failed start, not the target's misbehaviour.
@@ -330,6 +336,7 @@ impl<'a> ActiveRun<'a> {
             writing,
             progress,
             background: JoinSet::new(),
+            proxy: JoinSet::new(),
             found,
             served: Arc::default(),
             first_start: Duration::ZERO,
@@ -342,7 +349,7 @@ impl<'a> ActiveRun<'a> {
     async fn finish(mut self) -> Result<Finished, Error> {
         let lived = self.live().await;
         // The log of a failed start needs its header too.
-        let mut lived = self.take_sequel().and(lived);
+        let mut lived = self.take_sequel().and(self.deployment.check_proxy()).and(lived);
         // A full disk overrides any other result, since it may have caused that result.
         if let Some(full) = self.room.look().await {
             self.note("no-room", full.clone());
@@ -415,6 +422,11 @@ impl<'a> ActiveRun<'a> {
         self.phase("setup");
         let begun = Instant::now();
         self.warn_of_mounts();
+        let preparation = Preparation::of(&self.spec);
+        preparation.set_date(&self.deployment)?;
+        if preparation.sees_requests {
+            proxy::start(&self.deployment, &mut self.proxy).await?;
+        }
         let twins = crate::watch::twins::Twins::default();
         let watched = exits::Watched {
             twins: twins.clone(),
@@ -600,7 +612,8 @@ impl<'a> ActiveRun<'a> {
             }
             self.phase("main");
             let floors = Floors::from_now(&*self.spec.workload, &deployment);
-            let harmed = nemesis.run(deployment.clone(), until).await;
+            let surveyed = proxy::begin_survey(&deployment);
+            let harmed = surveyed.and(nemesis.run(deployment.clone(), until).await);
             let goes_on = harmed.is_ok() && !deployment.signals.ended_early.is_stopped();
             if goes_on && is_whole && (deployment.was_harmed() || deployment.spared.get().is_some()) {
                 floors.reach(until).await;

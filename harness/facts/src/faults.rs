@@ -74,6 +74,16 @@ pub enum Trait {
     SendsStop,
     /// The same for `pause`.
     SendsPause,
+    /// It needs the proxy that decodes requests, from the start of the cluster.
+    Requests,
+    /// It needs nodes that ask a name server, instead of reading `/etc/hosts`.
+    Lookups,
+    /// It needs names whose addresses can be replaced.
+    Aliases,
+    /// It needs a provider that sees the single processes of a node.
+    Processes,
+    /// It is about what applications depend on, and would mostly have no effect on a store. So `all` leaves it out.
+    OfApplications,
 }
 
 /// One kind of fault.
@@ -133,6 +143,15 @@ pub const ALL: &[Profile] = &[
     row("maintenance", Operations, &[]),
     row("restore", Operations, &[RollsBack, Unsurvivable, NewPrograms]),
     row("upgrade", Operations, &[NewPrograms]),
+    row("request-error", Packets, &[Connections, Requests, OfApplications]),
+    row("slow-request", Delays, &[Connections, Requests, OfApplications]),
+    row("cut-reply", Cuts, &[Connections, Requests, OfApplications]),
+    row("repeat-request", Others, &[Connections, Requests, OfApplications]),
+    row("idle-timeout", Cuts, &[Connections, OfApplications]),
+    row("dns", Operations, &[Connections, Lookups, OfApplications]),
+    row("new-address", Restarts, &[Connections, Lookups, Aliases, SendsKill, OfApplications]),
+    row("oom-kill", Kills, &[Processes, SendsKill, OfApplications]),
+    row("descriptors", Stalls, &[Processes, OfApplications]),
 ];
 
 impl Profile {

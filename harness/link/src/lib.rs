@@ -11,6 +11,8 @@ mod delay;
 mod draws;
 mod link;
 mod policy;
+#[doc(hidden)]
+pub mod tls;
 
 pub use draws::{Draws, Purpose};
 pub use link::{Delivery, Fate, Link, Packet};

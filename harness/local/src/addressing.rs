@@ -95,6 +95,15 @@ impl Map {
         Ipv6Addr::new(a, b, c, d, 0, 0, network, host)
     }
 
+    /// Two addresses of this family that no host has, and that every host sends to its wire.
+    pub fn stand_ins(&self, like: IpAddr) -> [IpAddr; 2] {
+        let [a, b, c, d] = PREFIX6;
+        [1, 2].map(|host| match like {
+            IpAddr::V4(_) => Ipv4Addr::new(10, self.network, 255, host).into(),
+            IpAddr::V6(_) => Ipv6Addr::new(a, b, c, d, 0, 0, 255, host.into()).into(),
+        })
+    }
+
     /// The /112 network that holds the slots.
     pub fn client_network6(&self) -> Ipv6Addr {
         let [a, b, c, d] = PREFIX6;

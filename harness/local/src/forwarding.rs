@@ -4,13 +4,18 @@
 //! On a clear link a packet passes untouched, super-packets and unfinished checksums included. Where a policy
 //! acts on single packets, super-packets are cut and checksums finished first.
 
+mod translation;
+
+use std::collections::HashMap;
+use std::net::IpAddr;
 use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use squall_cluster::Endpoint;
-use squall_cluster::network::NAME_SERVER;
+use squall_cluster::network::{NAME_SERVER, Naming};
 
+use crate::diversion::Ends;
 use crate::links::Table;
 use crate::packet::{self, Offload, View};
 use crate::pcap::Capture;
@@ -31,6 +36,8 @@ pub(crate) struct Forwarder {
     wires: Vec<OwnedFd>,
     captures: Vec<Capture>,
     queue: Queue,
+    /// If names have aliases: for the ends of a reply, the alias to which its request was sent.
+    aliases: Option<HashMap<Ends, IpAddr>>,
     /// The monotonic clock, which tests replace.
     clock: fn() -> Nanos,
 }
@@ -39,6 +46,10 @@ pub(crate) struct Forwarder {
 #[derive(Clone, Copy)]
 struct Way {
     link: usize,
+    /// The link of the other direction.
+    back: usize,
+    /// Its ports and flags, if it is a TCP segment.
+    segment: Option<((u16, u16), u8)>,
     from: usize,
     to: usize,
     /// Whether it is between nodes.
@@ -49,7 +60,8 @@ impl Forwarder {
     /// Over these wires: the nodes' in order, then the clients'; captures in the same order, or none.
     pub fn new(table: Arc<Table>, wire: Wire, wires: Vec<OwnedFd>, captures: Vec<Capture>) -> Self {
         let queue = Queue::new(table.map.links());
-        Forwarder { table, wire, wires, captures, queue, clock: sys::monotonic }
+        let aliases = (table.directory.naming(0) == Naming::Aliases).then(HashMap::new);
+        Forwarder { table, wire, wires, captures, queue, aliases, clock: sys::monotonic }
     }
 
     /// Gives the wires back, once the captures are written out.
@@ -120,8 +132,10 @@ impl Forwarder {
             // Nothing there, or the interface is going away with its node.
             Ok(None) | Err(_) => return false,
         };
-        if length > HEADROOM {
-            self.forward(port, &mut buffer[..length]);
+        if length > HEADROOM
+            && let Some(from) = self.translate(port, &mut buffer[..length])
+        {
+            self.forward(from, &mut buffer[..length]);
         }
         true
     }
@@ -134,7 +148,8 @@ impl Forwarder {
         let honest = map.port(sender) == from;
         let link = map.link(sender, receiver).filter(|_| honest)?;
         let inner = matches!((sender, receiver), (Endpoint::Node(_), Endpoint::Node(_)));
-        Some(Way { link, from, to: map.port(receiver), inner })
+        let segment = view.flow().zip(view.control()).map(|((ports, _), (flags, _))| (ports, flags));
+        Some(Way { link, back: map.link(receiver, sender)?, segment, from, to: map.port(receiver), inner })
     }
 
     /// Notes a message between nodes; ports of nodes are their places.
@@ -150,18 +165,32 @@ impl Forwarder {
     fn forward(&mut self, from: usize, frame: &mut [u8]) {
         let Some(way) = self.way(from, &frame[HEADROOM..]) else {
             // What is for nobody here (router solicitations, multicast) ends here.
-            if let Some(reply) = self.reply_of_name_server(from, &frame[HEADROOM..]) {
-                self.write(from, &mut framed(&reply), None);
-            }
+            self.serve_name(from, &frame[HEADROOM..]);
             return;
         };
-        if self.table.loses_replies.load(Ordering::Acquire) && self.is_lost_reply(&frame[HEADROOM..]) {
-            return self.reset_both_ends(way, &frame[HEADROOM..]);
+        if self.table.loses_replies.load(Ordering::Acquire)
+            && let Some(resets) = self.lost_reply(&frame[HEADROOM..])
+        {
+            return self.discard(way, &frame[HEADROOM..], "dropped: the reply is lost", resets);
         }
-        let policy = {
-            let link = &self.table.lock()[way.link];
-            (!link.clear).then(|| link.policy_for(ports(frame)))
+        let (policy, forgotten) = {
+            let mut links = self.table.lock();
+            if let Some(((from, to), _)) = way.segment.filter(|(_, flags)| flags & packet::RST != 0) {
+                links[way.back].flows.close((to, from));
+            }
+            let link = &mut links[way.link];
+            let forgotten = way.segment.and_then(|(ports, flags)| link.flows.see(ports, flags, self.clock));
+            link.counters.silenced += u64::from(forgotten.is_some());
+            ((!link.clear).then(|| link.policy_for(ports(frame))), forgotten)
         };
+        if let Some(resets) = forgotten {
+            return self.discard(
+                way,
+                &frame[HEADROOM..],
+                "dropped: the connection is half-open",
+                [false, resets],
+            );
+        }
         let Some(policy) = policy else {
             self.sight(way, &frame[HEADROOM..], Some);
             self.capture(from, &frame[HEADROOM..], None);
@@ -186,35 +215,36 @@ impl Forwarder {
         }
     }
 
-    /// Containers route the name server's address to their wires, so that their own port 53 stays free. No fault
-    /// reaches it.
-    fn reply_of_name_server(&self, from: usize, packet: &[u8]) -> Option<Vec<u8>> {
+    /// Nodes route the name server's address to their wires, so that their own port 53 stays free. No fault of a link reaches it.
+    fn serve_name(&mut self, from: usize, packet: &[u8]) -> Option<bool> {
         const PORT: u16 = 53;
+        /// The number of the link from the first node to itself, which no other packet uses.
+        const NO_LINK: usize = 0;
         let view = View::of(packet).filter(|view| view.destination == NAME_SERVER)?;
         let Some(query) = view.udp_payload().filter(|_| view.ports().is_some_and(|(_, to)| to == PORT))
         else {
-            return packet::reset_answer(packet);
+            return Some(self.write(from, &mut framed(&packet::reset_answer(packet)?), None));
         };
-        packet::udp_answer(packet, &self.table.directory.reply(from, query)?)
+        let (reply, delay) = self.table.name_server().reply(&self.table.directory, from, query)?;
+        let frame = framed(&packet::udp_answer(packet, &reply)?);
+        Some(self.queue.push((self.clock)() + delay.as_nanos() as Nanos, NO_LINK, from, frame))
     }
 
-    fn is_lost_reply(&self, packet: &[u8]) -> bool {
-        let loses = |view: View<'_>| {
-            let (ports, map) = (view.ports()?, &self.table.map);
-            let (from, to) =
-                ((map.endpoint(view.source)?, ports.0), (map.endpoint(view.destination)?, ports.1));
-            let payload = view.tcp_payload()?;
-            Some(self.table.with_replies(|replies| replies.loses(from, to, payload)))
-        };
-        View::of(packet).and_then(loses).unwrap_or(false)
+    /// For a reply that must be lost, whether its receiver and its sender are reset.
+    fn lost_reply(&self, packet: &[u8]) -> Option<[bool; 2]> {
+        let (view, map) = (View::of(packet)?, &self.table.map);
+        let (ports, payload) = (view.ports()?, view.tcp_payload()?);
+        let (from, to) = ((map.endpoint(view.source)?, ports.0), (map.endpoint(view.destination)?, ports.1));
+        self.table.with_replies(|replies| replies.loses(from, to, payload, (self.clock)()))
     }
 
-    /// Discards a TCP segment and ends its connection, so that no retransmission can deliver it.
-    fn reset_both_ends(&mut self, way: Way, packet: &[u8]) {
+    /// Discards a TCP segment. `resets` says whether its receiver and its sender get a reset.
+    fn discard(&mut self, way: Way, packet: &[u8], comment: &str, resets: [bool; 2]) {
         self.sight(way, packet, |_| None);
-        self.capture(way.from, packet, Some("dropped: the reply is lost"));
+        self.capture(way.from, packet, Some(comment));
+        let answer = packet::reset_answer(packet).filter(|_| resets[1]);
         for (port, reset) in
-            [(way.from, packet::reset_answer(packet)), (way.to, packet::reset_instead(packet))]
+            [(way.from, answer), (way.to, packet::reset_instead(packet).filter(|_| resets[0]))]
         {
             if let Some(reset) = reset {
                 self.write(port, &mut framed(&reset), Some("reset injected by squall"));
@@ -316,6 +346,18 @@ impl Forwarder {
     /// lost, as on any network.
     fn write(&mut self, port: usize, frame: &mut [u8], comment: Option<&str>) -> bool {
         self.capture(port, &frame[HEADROOM..], comment);
+        match self.translate_arrival(port, frame) {
+            Some((port, [old, new])) => {
+                let is_written = self.write_as(port, frame, new);
+                // A duplicate is written from the same frame.
+                self.readdress(frame, old);
+                is_written
+            }
+            None => self.write_plainly(port, frame),
+        }
+    }
+
+    fn write_plainly(&self, port: usize, frame: &mut [u8]) -> bool {
         if self.wire == Wire::Veth {
             let header = &mut frame[VNET_HEADER..HEADROOM];
             header[..6].copy_from_slice(&wire::mac(port as u16));

@@ -5,14 +5,16 @@
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use async_trait::async_trait;
-use squall_cluster::connections::{Connections, PortPolicy, ReplyRule};
-use squall_cluster::network::Directory;
-use squall_cluster::{Endpoint, Error, LinkCounters, LinkMessage, LinkPolicy, Links};
+use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, ReplyRule};
+use squall_cluster::network::{Directory, NameCommand, NameReply, NameServer};
+use squall_cluster::{ClientNet, Endpoint, Error, LinkCounters, LinkMessage, LinkPolicy, Links};
 
 use crate::addressing::Map;
+use crate::diversion::{Diverted, Listeners};
+use crate::flows::Flows;
 use crate::pcap::Mark;
 use crate::policy::{self, Memory};
 use crate::replies::Replies;
@@ -33,6 +35,7 @@ pub(crate) struct Link {
     pub memory: Memory,
     /// TCP connections that were opened while older ones are silenced, by their ports.
     pub opened: HashSet<(u16, u16)>,
+    pub flows: Flows,
 }
 
 impl Link {
@@ -82,6 +85,9 @@ pub(crate) struct Table {
     pub map: Map,
     /// What the name server knows.
     pub directory: Directory,
+    name_server: Mutex<NameServer>,
+    /// Set once connections are diverted.
+    pub diverted: OnceLock<Mutex<Diverted>>,
     /// What was said between nodes lately.
     pub sightings: Sightings,
     links: Mutex<Vec<Link>>,
@@ -111,12 +117,15 @@ impl Table {
             counters: LinkCounters::default(),
             memory: Memory::new(seed, number),
             opened: HashSet::new(),
+            flows: Flows::default(),
         };
         let links = Mutex::new((0..map.links() as u64).map(link).collect());
         let marks = captures.then(Mutex::default);
         Table {
             map,
             directory: Directory::default(),
+            name_server: Mutex::default(),
+            diverted: OnceLock::new(),
             sightings: Sightings::default(),
             links,
             seed,
@@ -125,6 +134,14 @@ impl Table {
             marks,
             abandoned: AtomicBool::new(false),
         }
+    }
+
+    pub fn name_server(&self) -> MutexGuard<'_, NameServer> {
+        self.name_server.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn diverted(&self) -> Option<MutexGuard<'_, Diverted>> {
+        Some(self.diverted.get()?.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Reads or changes the rules for lost replies.
@@ -226,7 +243,23 @@ impl Links for LocalLinks {
     }
 }
 
+#[async_trait]
 impl Connections for LocalLinks {
+    fn forget(&self, which: Forgetting) -> Result<u64, Error> {
+        self.table.obeyed()?;
+        let link = self.table.map.link(which.link.0, which.link.1);
+        Ok(link.map_or(0, |link| self.table.lock()[link].flows.forget(which, crate::sys::monotonic())))
+    }
+
+    async fn divert(&self, spared: usize, net: Arc<dyn ClientNet>) -> Result<Box<dyn Diversion>, Error> {
+        let listeners = Listeners::open(self.table.clone(), spared, net).await;
+        Ok(Box::new(listeners.map_err(|e| Error::io("diverting connections", e))?))
+    }
+
+    fn names(&self, command: NameCommand) -> Result<NameReply, Error> {
+        Ok(self.table.name_server().obey(command))
+    }
+
     fn set_ports(&self, policies: &[PortPolicy]) -> Result<(), Error> {
         self.table.obeyed()?;
         let mut ports = vec![Vec::new(); self.table.map.links()];

@@ -51,6 +51,7 @@ pub(crate) struct LocalNode {
     channel: Arc<Channel>,
     book: Arc<ProcessTable>,
     clock: Option<Arc<ClockPage>>,
+    shortage: crate::shortage::Shortage,
     disk: OnceLock<Arc<FaultFs>>,
     limits: Arc<LocalLimits>,
     sdk: OnceLock<Arc<SdkOutput>>,
@@ -187,6 +188,7 @@ impl LocalNode {
             channel,
             book,
             clock,
+            shortage: Default::default(),
             disk: OnceLock::new(),
             sdk: OnceLock::new(),
             input: Mutex::default(),
@@ -621,6 +623,10 @@ impl Node for LocalNode {
 
     fn clock(&self) -> Option<Arc<dyn Clock>> {
         self.clock.clone().map(|clock| clock as Arc<dyn Clock>)
+    }
+
+    fn processes(&self) -> Option<&dyn squall_cluster::processes::Processes> {
+        Some(&self.shortage)
     }
 
     fn limits(&self) -> Option<Arc<dyn Limits>> {

@@ -6,7 +6,7 @@
 //! trusts it; a packet that is to be harmed must be finished first, or the harm would be repaired or would
 //! reach the application unseen.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// `VIRTIO_NET_HDR_F_NEEDS_CSUM`.
 const NEEDS_CHECKSUM: u8 = 1;
@@ -19,11 +19,11 @@ const GSO_ECN: u8 = 0x80;
 
 const TCP: u8 = 6;
 const UDP: u8 = 17;
-const FIN: u8 = 0x01;
-const SYN: u8 = 0x02;
-const RST: u8 = 0x04;
+pub(crate) const FIN: u8 = 0x01;
+pub(crate) const SYN: u8 = 0x02;
+pub(crate) const RST: u8 = 0x04;
 const PSH: u8 = 0x08;
-const ACK: u8 = 0x10;
+pub(crate) const ACK: u8 = 0x10;
 const CWR: u8 = 0x80;
 
 /// What a virtio header says of its packet; offsets count from the packet's first byte.
@@ -148,6 +148,16 @@ impl<'a> View<'a> {
         Some(((port(0), port(2)), header[13] & SYN != 0))
     }
 
+    /// The flags and the sequence number of a TCP segment.
+    pub fn control(&self) -> Option<(u8, u32)> {
+        self.tcp_header().map(|it| (it[13], u32::from_be_bytes([it[4], it[5], it[6], it[7]])))
+    }
+
+    /// The sender and the receiver of a TCP or UDP packet.
+    pub fn ends(&self) -> Option<[SocketAddr; 2]> {
+        self.ports().map(|(from, to)| [(self.source, from).into(), (self.destination, to).into()])
+    }
+
     /// The source and destination ports of a TCP or UDP packet.
     pub fn ports(&self) -> Option<(u16, u16)> {
         self.payload()?;
@@ -223,15 +233,54 @@ pub(crate) fn finish(offload: Offload, packet: &mut [u8]) {
 fn set_checksums(packet: &mut [u8]) {
     let Some(view) = View::of(packet) else { return };
     let (transport, at, pseudo) = (view.transport, view.checksum(), view.pseudo());
-    if packet[0] >> 4 == 4 && transport <= packet.len() {
-        put(packet, 10, 0);
-        let checksum = !fold(sum(&packet[..transport]));
-        put(packet, 10, checksum);
-    }
+    set_header_checksum(packet, transport);
     if let Some(at) = at {
         put(packet, at, 0);
         let checksum = !fold(pseudo + sum(&packet[transport..]));
         put(packet, at, if checksum == 0 { 0xffff } else { checksum });
+    }
+}
+
+/// Gives a TCP or UDP packet other ends of the same family. Its checksum is adjusted (RFC 1624), so a wrong one stays wrong.
+pub(crate) fn readdress(offload: Offload, packet: &mut [u8], ends: [SocketAddr; 2]) {
+    let Some((view, at)) = View::of(packet).and_then(|view| Some((view, view.checksum()?))) else { return };
+    let (transport, is_v4) = (view.transport, view.source.is_ipv4());
+    let has_none = view.protocol == UDP && packet[at..at + 2] == [0, 0];
+    // An unfinished checksum is the plain sum of the pseudo-header, without the ports.
+    let (addresses, is_finished) = (if is_v4 { 12..20 } else { 8..40 }, offload.flags & NEEDS_CHECKSUM == 0);
+    let covered = |packet: &[u8]| {
+        sum(&packet[addresses.clone()]) + if is_finished { sum(&packet[transport..transport + 4]) } else { 0 }
+    };
+    let before = covered(packet);
+    for (place, end) in ends.into_iter().enumerate() {
+        match end.ip() {
+            IpAddr::V4(ip) => packet[12 + 4 * place..][..4].copy_from_slice(&ip.octets()),
+            IpAddr::V6(ip) => packet[8 + 16 * place..][..16].copy_from_slice(&ip.octets()),
+        }
+        put(packet, transport + 2 * place, end.port());
+    }
+    let mask = if is_finished { 0xffff } else { 0 };
+    let old = u16::from_be_bytes([packet[at], packet[at + 1]]) ^ mask;
+    let new = fold(u32::from(old) + u32::from(!fold(before)) + covered(packet)) ^ mask;
+    put(
+        packet,
+        at,
+        if has_none {
+            0
+        } else if new == 0 {
+            0xffff
+        } else {
+            new
+        },
+    );
+    set_header_checksum(packet, transport);
+}
+
+fn set_header_checksum(packet: &mut [u8], transport: usize) {
+    if packet[0] >> 4 == 4 && transport <= packet.len() {
+        put(packet, 10, 0);
+        let checksum = !fold(sum(&packet[..transport]));
+        put(packet, 10, checksum);
     }
 }
 

@@ -22,7 +22,7 @@ const BATCH: usize = 32;
 /// When fewer are in stock, more are asked for.
 const LOW: usize = 12;
 /// Connections that may wait for a listener.
-const BACKLOG: u32 = 128;
+const BACKLOG: u32 = 4096;
 
 /// The clients' sockets of a local cluster.
 #[derive(Debug)]

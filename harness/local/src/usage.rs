@@ -22,7 +22,7 @@ fn reading(error: std::io::Error) -> Failed {
 
 /// The fields of `/proc/PID/stat` after the command's name, which is in parentheses and may hold anything:
 /// the state first. Empty if the process is gone.
-fn stat(pid: i32) -> Vec<String> {
+pub(crate) fn stat(pid: i32) -> Vec<String> {
     let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     text.rsplit_once(") ")
         .map_or_else(Vec::new, |(_, rest)| rest.split_whitespace().map(str::to_owned).collect())

@@ -11,7 +11,7 @@ use nix::fcntl::{OFlag, open};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::sys::stat::Mode;
-use squall_cluster::network::NAME_SERVER;
+use squall_cluster::network::{NAME_SERVER, Naming};
 
 use crate::netlink::{LinkSettings, Netlink, interface_index};
 use crate::protocol::{Failed, NodePlan, Plan, Wire};
@@ -112,7 +112,7 @@ fn set_routes(netlink: &Netlink, index: u32, plan: &Plan, node: &NodePlan) -> Re
             Err(error) => return Err(Failed::at("adding a route to a fixed address")(error)),
         }
     }
-    if node.container.is_some() {
+    if node.container.is_some() || plan.directory.naming(node.port.into()) != Naming::Hosts {
         let step = "adding a route to the name server";
         std::fs::write("/proc/sys/net/ipv4/conf/eth0/route_localnet", "1").map_err(failed(step))?;
         netlink.add_route(index, NAME_SERVER.into(), 32, libc::RT_TABLE_LOCAL).map_err(Failed::at(step))?;

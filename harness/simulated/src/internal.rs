@@ -72,3 +72,6 @@ pub fn amend(controls: &mut Controls, tick: u64, plan: Vec<u8>, dropped: std::co
     (controls.amendment, controls.dropped_faults) =
         (Some(crate::run::PlanChange { tick, plan }.into()), dropped);
 }
+
+/// The usual date of a simulation, in nanoseconds since 1970.
+pub const EPOCH: u64 = squall_kernel::EPOCH;

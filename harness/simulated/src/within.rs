@@ -21,6 +21,16 @@ pub(crate) unsafe fn call(number: u64, args: [u64; 4]) -> io::Result<u64> {
     }
 }
 
+/// Makes a call whose arguments are all numbers.
+pub(crate) fn plain(number: u64, args: [u64; 4]) -> io::Result<u64> {
+    assert!(
+        (own::FORGET..=own::LACKED_DESCRIPTORS).contains(&number),
+        "the call {number:#x} may take pointers"
+    );
+    // SAFETY: these calls read and write nothing.
+    unsafe { call(number, args) }
+}
+
 /// Starts a program: its process id.
 pub fn start(start: &Start) -> io::Result<i32> {
     start_with(start, &InContainer::default())

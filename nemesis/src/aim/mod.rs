@@ -179,7 +179,7 @@ impl Aimed {
         if let Some(program) = &self.aim.program {
             let grace =
                 if self.name() == "kill" { Default::default() } else { seconds(&plan, "grace_seconds")? };
-            return end_program(resolve(&plan, deployment)?, program, grace, on).await;
+            return end_program(resolve(&plan, deployment)?, program, grace, on);
         }
         if let Some(links) = self.aim.links(deployment)? {
             links.add_to(&mut plan);

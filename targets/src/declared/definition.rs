@@ -91,6 +91,7 @@ section! {
     /// Where nodes show their term, role, indexes and digest. squall checks the invariants of consensus on them.
     and state => OneOrMore<StateKeys>,
     ; and the keys of super::extensible::SystemKeysOf
+    ; and the keys of super::for_faults::ForFaults
 }
 
 /// The keys of a [`Definition`] that are about nodes. A description with roles has them within each role, beside those of

@@ -130,6 +130,7 @@ impl JsonSchema for WholeRole {
                 OF_NODES.map(|key| (key.to_owned(), definition.as_value()["properties"][key].clone())),
             );
         }
+        let role = super::keys::with_keys(role, &super::for_faults::ForFaults::json_schema(generator));
         super::keys::with_keys(role, &super::extensible::role_key_schemas(generator))
     }
 }

@@ -71,7 +71,7 @@ macro_rules! section {
             $(#[doc = $help:literal] $(#[serde $serde:tt])? pub $field:ident: $type:ty $(=> $presence:ident $form:ty)?,)*
         }
         $(#[doc = $extra_help:literal] and $extra:ident => $extra_form:ty,)*
-        $(; and the keys of $more:ty)?
+        $(; and the keys of $more:ty)*
     ) => {
         #[doc = $about]
         $(#[$attribute])*
@@ -105,7 +105,7 @@ macro_rules! section {
                         $($((Key::$presence(stringify!($field), $help), generator.subschema_for::<$form>()),)?)*
                         $((Key::optional(stringify!($extra), $extra_help), generator.subschema_for::<$extra_form>()),)*
                     ]);
-                    $(let schema = $crate::declared::keys::with_keys(schema, &<$more>::json_schema(generator));)?
+                    $(let schema = $crate::declared::keys::with_keys(schema, &<$more>::json_schema(generator));)*
                     schema
                 }
             }

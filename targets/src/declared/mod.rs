@@ -14,6 +14,7 @@ mod commands;
 mod definition;
 mod excerpt;
 mod extensible;
+mod for_faults;
 mod forms;
 mod image;
 mod installed;
@@ -57,6 +58,7 @@ pub mod internal {
     };
     pub use super::definition::OF_NODES;
     pub use super::extensible::SystemKeysOf;
+    pub use super::for_faults::{ForFaults, OwnFaultOf, OwnFaults, TlsOf};
     pub use super::image::{
         HealthTiming, HookOf, ImageOf, report_image_progress, signal_number, use_only_local_images,
     };

@@ -16,6 +16,7 @@ use squall_engine::vary::TargetVariations;
 use super::commands::TestOf;
 use super::definition::{Definition, StepOf};
 use super::extensible::SystemKeysOf;
+use super::for_faults::ForFaults;
 use super::image::ImageOf;
 use super::role_images;
 use super::state::StateOf;
@@ -69,6 +70,8 @@ pub struct RoleDefinition {
     pub jobs: Vec<StepOf>,
     #[serde(flatten)]
     pub keys: RoleKeys,
+    #[serde(flatten)]
+    pub for_faults: ForFaults,
     /// How often `restart` applies in a row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_restarts: Option<u32>,

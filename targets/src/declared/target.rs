@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{NodeName, Program};
 use squall_engine::described::{
-    Described, HEALTH, HealthLimits, Lifecycle, OwnWorkload, Published, Role, SystemKeys, TestCommands,
-    UNTESTED,
+    Described, FaultCommands, HEALTH, HealthLimits, KeyFiles, Lifecycle, OwnWorkload, Published, Role,
+    SystemKeys, TestCommands, UNTESTED,
 };
 use squall_engine::inside::{Inside, Source, State};
 use squall_engine::protocol::{
@@ -113,7 +113,12 @@ impl Declared {
     }
 
     fn part(&self, node: usize) -> &Part {
-        &self.parts[self.roles.iter().position(|role| role.nodes.contains(&node)).unwrap_or(0)]
+        &self.parts[self.place(node)]
+    }
+
+    /// The place of a node's role.
+    fn place(&self, node: usize) -> usize {
+        self.roles.iter().position(|role| role.nodes.contains(&node)).unwrap_or(0)
     }
 
     fn all(&self) -> impl Iterator<Item = &Part> {
@@ -356,6 +361,23 @@ impl Described for Declared {
 
     fn published(&self) -> Vec<Published> {
         self.published_ports().0
+    }
+
+    fn tls(&self, node: usize, layout: &Layout) -> Option<KeyFiles> {
+        self.system.roles[self.place(node)].for_faults.key_files(
+            self.part(node),
+            &self.system.whole.dir,
+            node,
+            layout,
+        )
+    }
+
+    fn own_faults(&self, node: usize) -> Vec<String> {
+        self.system.roles[self.place(node)].for_faults.faults.keys().cloned().collect()
+    }
+
+    fn own_fault(&self, name: &str, node: usize, layout: &Layout) -> Option<FaultCommands> {
+        self.system.roles[self.place(node)].for_faults.commands(self.part(node), name, node, layout)
     }
 
     fn keys(&self) -> SystemKeys {

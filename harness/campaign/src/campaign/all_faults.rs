@@ -19,6 +19,7 @@ impl Campaign {
             };
             let named = |name: &str| Choice { of_all: true, at, ..Choice::named(name) };
             let had = |name: &str| match provider {
+                _ if Trait::OfApplications.is_of(name) => false,
                 Some(provider) => refusal(provider, name).is_none(),
                 None if Trait::Connections.is_of(name) || Trait::Interception.is_of(name) => {
                     own.make().is_ok_and(|provider| refusal(&*provider, name).is_none())

@@ -9,8 +9,8 @@ use super::{Campaign, Choice, ProviderChoice};
 use crate::providers::{ATTACH, cluster_file};
 use crate::{Refused, Registry};
 
-/// The prefix of custom faults in a cluster file.
-pub const OWN: &str = "own-";
+/// The prefix of custom faults in a cluster file or a description.
+pub const OWN: &str = squall_engine::described::OWN_FAULT;
 
 impl ProviderChoice {
     /// Loads the cluster file. Returns `None` unless the provider is `attach`.

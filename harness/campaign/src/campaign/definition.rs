@@ -24,7 +24,7 @@ use crate::{Refused, home};
 
 /// A campaign of squall: every target with every workload under every set of faults.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[schemars(deny_unknown_fields)]
+#[schemars(deny_unknown_fields, transform = super::date::add_to_schema)]
 pub struct Campaign {
     /// Name of the campaign and of its folder in the store.
     #[schemars(with = "Option<String>")]
@@ -223,6 +223,9 @@ fn read(node: &Node, campaign: &mut Campaign) -> Result<(), Complaint> {
     f.set("ready_limit", &mut campaign.ready_limit, positive_duration)?;
     f.set("op_timeout", &mut campaign.op_timeout, |n| positive_duration(n).map(Some))?;
     f.set("provider", &mut campaign.provider, ProviderChoice::decode)?;
+    if let Some(n) = f.get(super::date::START_TIME) {
+        campaign.provider = campaign.provider.starting_at(Some(&text(n)?)).map_err(|why| n.complain(why))?;
+    }
     f.set("targets", &mut campaign.targets, |n| list(n, Choice::decode))?;
     f.set("workloads", &mut campaign.workloads, |n| list(n, Choice::decode))?;
     f.set("faults", &mut campaign.faults, |n| list(n, together))?;

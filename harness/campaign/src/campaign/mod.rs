@@ -8,6 +8,7 @@ mod anomalies;
 mod attached;
 mod builtin;
 mod completion;
+pub(crate) mod date;
 mod decode;
 mod definition;
 mod expect;

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
+use squall_cluster::network::Naming;
 use squall_engine::described::COMMANDS;
 use squall_engine::protocol::Target;
+use squall_engine::run::Preparation;
 use squall_engine::seed::Seed;
 use squall_engine::{RunSpec, units};
 use squall_nemesis::internal::Sabotage;
@@ -179,7 +181,10 @@ impl RunPlan {
             .iter()
             .map(|s| s.build(&|f| self.provider.make_fault(registry, f)))
             .collect::<Result<Vec<_>, _>>()?;
-        let options = self.options(&dir);
+        let mut options = self.options(&dir);
+        if self.preparation() != Preparation::default() {
+            options[Preparation::KEY] = json!(self.preparation());
+        }
         Ok(RunSpec {
             name: self.name.clone(),
             dir,
@@ -206,6 +211,17 @@ impl RunPlan {
             pcap: self.pcap,
             watchdog: self.watchdog,
         })
+    }
+
+    /// What the cluster must be prepared for, beside the faults.
+    fn preparation(&self) -> Preparation {
+        let sees_requests = self.provider.options()["observe_requests"] == true;
+        let start_time = self.provider.start_time().and_then(|time| super::date::parse(time).ok());
+        Preparation {
+            sees_requests,
+            naming: if sees_requests { Naming::Server } else { Naming::Hosts },
+            start_time,
+        }
     }
 
     /// The part of the log's header that only the command line reads.

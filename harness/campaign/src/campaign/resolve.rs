@@ -86,6 +86,10 @@ impl Campaign {
         let at = || choice.options_at.first().map(|o| o.1).or(choice.at);
         match self.provider.own_fault(choice).map_err(|e| Complaint::new(e.0, at()))? {
             Some(_) => Ok(()),
+            None if registry.is_of_description(&choice.name) && self.provider.name() != "attach" => registry
+                .make_fault(&choice.name, &choice.options)
+                .map(drop)
+                .map_err(|e| Complaint::new(e.to_string(), at())),
             None => make("fault", registry.faults(), choice).map(drop),
         }
     }
@@ -214,6 +218,12 @@ impl Campaign {
         if !destructive.is_empty() {
             let names = destructive.join(", ");
             warnings.push(format!("`all` leaves out the faults that can destroy acknowledged data: {names}"));
+        }
+        if is_everything(faults) && squall_engine::described::roles(target).len() > 1 {
+            let names = Vec::from_iter(Trait::OfApplications.faults()).join("`, `");
+            warnings.push(format!(
+                "`all` leaves out the faults that need an aim, which a hunt or a campaign can give: `{names}`"
+            ));
         }
         Ok((kept, warnings))
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use squall_engine::described::{OWN, RoleKeys};
 use squall_targets::declared::internal::forms::OneOrMore;
 use squall_targets::declared::internal::{
-    Key, OF_NODES, RoleDefinition, Section, StateKeys, System, SystemKeysOf, Visit,
+    ForFaults, Key, OF_NODES, RoleDefinition, Section, StateKeys, System, SystemKeysOf, Visit,
 };
 use squall_targets::declared::{Definition, FIXED};
 
@@ -71,6 +71,7 @@ pub(super) fn system(node: &Node, dir: &Path) -> Result<System, Complaint> {
         let mut system = System::plain(definition, keys);
         let state = node.child("state").map(|state| OneOrMore::<StateKeys>::decode(state, &mut scope));
         system.roles[0].state = state.transpose()?.unwrap_or_default();
+        system.roles[0].for_faults.visit_keys(&mut Reader::new(node, &mut scope, "a map")?)?;
         if super::test::tries_crash_states(node) {
             // As a role it has one node, whatever the campaign's default is.
             (system.roles[0].name, system.roles[0].count) = (STORE.to_owned(), 1);
@@ -93,10 +94,12 @@ pub(super) fn top(
     let mut definition = Definition { dir: scope.dir.clone(), supports: vec![OWN.to_owned()], ..known };
     let (has_roles, has_name) = (!scope.roles.is_empty(), !definition.name.is_empty());
     let mut reader = Reader::new(node, scope, "a target: a map with keys such as `programs` and `client`")?;
-    if let Some((key, _)) = entries(node)?
-        .iter()
-        .find(|(key, _)| has_roles && (OF_NODES.contains(&&*key.name) || key.name == "state"))
-    {
+    if let Some((key, _)) = entries(node)?.iter().find(|(key, _)| {
+        has_roles
+            && (OF_NODES.contains(&&*key.name)
+                || ForFaults::KEYS.contains(&&*key.name)
+                || key.name == "state")
+    }) {
         let text = format!("a description with `roles` has `{}` within each role; move it there", key.name);
         return Err(Complaint::new(text, Some(key.at)));
     }
@@ -109,7 +112,7 @@ pub(super) fn top(
     let mut keys = SystemKeysOf::default();
     keys.visit_keys(&mut reader)?;
     // These are decoded later, because they refer to the others.
-    for key in ["roles", "test", "vary", "state"] {
+    for key in ["roles", "test", "vary", "state"].into_iter().chain(ForFaults::KEYS) {
         reader.fields.get(key);
     }
     reader.finish(node)?;
@@ -142,7 +145,7 @@ pub(super) fn with_node_keys<'a, S>(
     node: &'a Node,
     scope: &'a mut Scope,
     expected: &str,
-) -> Result<(S, RoleKeys, Definition), Complaint>
+) -> Result<(S, RoleKeys, ForFaults, Definition), Complaint>
 where
     S: Section<Reader<'a>, Complaint>,
 {
@@ -154,8 +157,10 @@ where
     section.visit_keys(&mut reader)?;
     let mut keys = RoleKeys::default();
     keys.visit_keys(&mut reader)?;
+    let mut for_faults = ForFaults::default();
+    for_faults.visit_keys(&mut reader)?;
     reader.finish(node)?;
-    Ok((section, keys, nodes))
+    Ok((section, keys, for_faults, nodes))
 }
 
 /// Decodes a map with fixed keys. `expected` describes the map, for the error if `node` is something else.

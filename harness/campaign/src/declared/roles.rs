@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use squall_engine::described::RoleKeys;
 use squall_targets::declared::internal::forms::{NodeCount, Ports, RoleName, RoleOf};
-use squall_targets::declared::internal::{BUILT_IN, ImageOf, RoleDefinition, System, ports_of_built_in};
+use squall_targets::declared::internal::{
+    BUILT_IN, ForFaults, ImageOf, RoleDefinition, System, ports_of_built_in,
+};
 use squall_targets::declared::{ClientOf, Definition, On, ProgramOf, StepOf, Template};
 
 use super::decode::{Decode, Scope, with_node_keys};
@@ -20,8 +22,19 @@ use crate::systems;
 use crate::yaml::{Complaint, Key, Node, Tree, text, whole};
 
 /// The keys of a role that has a `system`.
-const WITH_SYSTEM: [&str; 9] =
-    ["system", "options", "count", "clients", "depends_on", "restart", "jobs", "healed", "state"];
+const WITH_SYSTEM: [&str; 11] = [
+    "system",
+    "options",
+    "count",
+    "clients",
+    "depends_on",
+    "restart",
+    "jobs",
+    "healed",
+    "state",
+    "tls",
+    "faults",
+];
 /// The keys of a role that runs once, beside those of an image.
 const WITH_ONCE: [&str; 6] = ["once", "image", "command", "env", "depends_on", "restart"];
 
@@ -115,6 +128,7 @@ pub(super) fn decode(
 pub(super) struct Written {
     pub of: RoleOf,
     pub keys: RoleKeys,
+    pub for_faults: ForFaults,
     /// The keys about its nodes.
     pub nodes: Definition,
     pub image: Option<ImageOf>,
@@ -123,13 +137,13 @@ pub(super) struct Written {
 impl Written {
     pub fn decode(node: &Node, scope: &mut Scope) -> Result<Written, Complaint> {
         let expected = "a role: the name of a system, or a map with keys such as `command` and `count`";
-        let (of, keys, nodes): (RoleOf, _, _) = with_node_keys(node, scope, expected)?;
+        let (of, keys, for_faults, nodes): (RoleOf, _, _, _) = with_node_keys(node, scope, expected)?;
         if let Some(job) = node.child("jobs").filter(|_| of.jobs.iter().any(|job| job.on != On::All)) {
             return Err(
                 job.complain("a job runs once, on the role's first node; remove `on`, or use `setup`")
             );
         }
-        Ok(Written { of, keys, nodes, image: None })
+        Ok(Written { of, keys, for_faults, nodes, image: None })
     }
 
     /// The role `name` of `whole`, and whether it says `clients: true`. `system` is what it runs, if it names one.
@@ -139,7 +153,7 @@ impl Written {
         whole: &Definition,
         system: Option<(String, System)>,
     ) -> Result<(RoleDefinition, bool), String> {
-        let Written { mut of, keys, mut nodes, image } = self;
+        let Written { mut of, keys, for_faults, mut nodes, image } = self;
         if let Some(command) = of.command {
             nodes.programs.push(ProgramOf { name: name.to_owned(), command, ..ProgramOf::default() });
         }
@@ -173,6 +187,7 @@ impl Written {
             image: image.map(Arc::new),
             jobs: of.jobs,
             keys,
+            for_faults,
             ..base
         };
         check_named(&role.definition, (1..=role.count).map(|number| format!("{name}{number}")).collect())?;

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use squall_engine::described::OWN_FAULT;
 use squall_targets::declared::internal::forms::{FirstStart, LeaderProbe, Lists, Map, Probe, SharedItems};
+use squall_targets::declared::internal::{OwnFaultOf, OwnFaults, TlsOf};
 use squall_targets::declared::{
     Bootstrap, ClientOf, CommandOf, ListOf, Membership, On, ProbeOf, ProgramOf, SharedOf, StepOf,
 };
@@ -137,6 +139,39 @@ impl Decode for Membership {
 
     fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
         section(node, scope, "a map with the commands `list`, `add` and `remove`")
+    }
+}
+
+impl Decode for TlsOf {
+    type Value = Self;
+
+    fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
+        section(node, scope, "a map such as `{certificate: cert.pem, key: key.pem}`")
+    }
+}
+
+impl Decode for OwnFaults {
+    type Value = BTreeMap<String, OwnFaultOf>;
+
+    fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
+        let expected = "a map with the commands `begin`, `end` and `prove`";
+        let not_a_map = |_| {
+            node.complain("`faults` here defines faults of your own by name; choose faults in a campaign or with `--faults`")
+        };
+        let mut faults = BTreeMap::new();
+        for (key, value) in entries(node).map_err(not_a_map)? {
+            if !key.name.starts_with(OWN_FAULT)
+                || !key.name.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(&c))
+            {
+                let text = format!(
+                    "`{}` cannot name a fault; use `{OWN_FAULT}` followed by letters, digits, `-` and `_`",
+                    key.name
+                );
+                return Err(Complaint::new(text, Some(key.at)));
+            }
+            faults.insert(key.name.clone(), section(value, scope, expected)?);
+        }
+        Ok(faults)
     }
 }
 

@@ -8,6 +8,7 @@ use squall_local::LocalProvider;
 
 use super::ProviderKind;
 use crate::Refused;
+use crate::campaign::date::{self, START_TIME};
 
 pub(super) const LOCAL: ProviderKind = ProviderKind {
     name: "local",
@@ -15,7 +16,10 @@ pub(super) const LOCAL: ProviderKind = ProviderKind {
     op_timeout: Duration::from_secs(2),
     file: None,
     build: |options| {
-        no_options("local", options)?;
+        match options[START_TIME].as_str().filter(|_| options.as_object().is_some_and(|all| all.len() == 1)) {
+            Some(time) => _ = date::parse(time).map_err(Refused)?,
+            None => no_options("local", options)?,
+        }
         Ok(Arc::new(LocalProvider::new()))
     },
 };

@@ -21,8 +21,10 @@ pub(crate) const SIMULATED: ProviderKind = ProviderKind {
     op_timeout: Duration::from_secs(2),
     file: None,
     build: |given| {
-        let SimulationOptions { names, .. } = options(PROVIDER, given).map_err(|e| Refused(e.to_string()))?;
+        let SimulationOptions { names, start_time, .. } =
+            options(PROVIDER, given).map_err(|e| Refused(e.to_string()))?;
         check_names(&names)?;
+        start_time.as_deref().map(crate::campaign::date::parse).transpose().map_err(Refused)?;
         Ok(if names.is_empty() { Arc::new(Simulated) } else { Arc::new(Named(names)) })
     },
 };
@@ -48,6 +50,13 @@ pub struct SimulationOptions {
     /// For each client, the numbers of the only operations that it sends until the main phase ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_operations: Option<Vec<std::collections::BTreeSet<u64>>>,
+    /// The campaign's `start_time`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_time: Option<String>,
+    /// Whether requests are decoded and names are served whatever the faults are, so that a hunt learns of them.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub observe_requests: bool,
     /// Names of the nodes, if they are not to be numbered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,

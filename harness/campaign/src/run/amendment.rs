@@ -148,6 +148,10 @@ pub(super) struct Amendable {
 
 #[async_trait]
 impl Nemesis for Amendable {
+    fn kinds(&self) -> Vec<String> {
+        self.planned.kinds()
+    }
+
     fn needs(&self) -> BTreeSet<Capability> {
         self.planned.needs()
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod amendment;
 mod analyze;
+mod certificates;
 mod described;
 pub(crate) mod ending;
 pub(crate) mod exceptions;

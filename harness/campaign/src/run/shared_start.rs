@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 use squall_cluster::{Capability, Provider};
 use squall_engine::described::HEALTH;
 use squall_engine::recorder::{Flushed, Watcher};
-use squall_engine::run::Sequel;
+use squall_engine::run::{Preparation, Sequel};
 use squall_engine::{Error, Finished, RunSpec, Stop};
 use squall_simulated::internal::{continue_with, read_sequel};
 use squall_simulated::{CLIENTS, Controls};
 
 use super::handover::Handover;
-use crate::campaign::{Campaign, Choice, RunPlan};
+use crate::campaign::{Campaign, Choice, RunPlan, date};
 use crate::providers::SimulationOptions;
 
 /// What the start of a cluster depends on, besides its plan.
@@ -21,6 +21,7 @@ use crate::providers::SimulationOptions;
 pub(super) struct SharedStart {
     /// Whether the nodes have disks that can fail. These are slower, so only runs that need them have them.
     has_faulty_disks: bool,
+    preparation: Preparation,
 }
 
 /// Leaves only the start by `seed` in the handover of the run `spec`, and gives its whole plan to the simulator.
@@ -49,7 +50,9 @@ pub(super) fn split(
     });
     let has_faulty_disks =
         spec.nemesis.needs().iter().any(|it| [Capability::Disk, Capability::Damage].contains(it));
-    (handover.plan, handover.start) = (start, Some(SharedStart { has_faulty_disks }));
+    let start_time = whole.provider.start_time().and_then(|time| date::parse(time).ok());
+    let preparation = Preparation { start_time, ..Preparation::of(spec) };
+    (handover.plan, handover.start) = (start, Some(SharedStart { has_faulty_disks, preparation }));
     Ok(())
 }
 
@@ -57,11 +60,12 @@ impl SharedStart {
     /// Inside the simulation: starts the cluster of `start`, and runs what `build` makes of the whole plan.
     pub async fn run(
         self,
-        start: RunSpec,
+        mut start: RunSpec,
         provider: &dyn Provider,
         stop: Stop,
         build: impl FnOnce(&RunPlan) -> anyhow::Result<(RunSpec, Option<Watcher>)> + Send + Sync,
     ) -> Result<Finished, Error> {
+        start.options[Preparation::KEY] = serde_json::json!(self.preparation);
         // The recorder exists before the workload that is to be watched.
         let later: Arc<Mutex<Option<Watcher>>> = Arc::default();
         let given = later.clone();

@@ -46,11 +46,15 @@ pub(super) async fn run(
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
-    let SimulationOptions { names, only_operations, start_seed, .. } = options.clone();
+    let SimulationOptions { names, only_operations, start_seed, start_time, observe_requests, .. } =
+        options.clone();
+    let start_time = start_time.or_else(|| super::certificates::date_for(&described.as_ref()?.loaded.system));
     plan.set_simulation(&SimulationOptions {
         names,
         only_operations,
         start_seed,
+        start_time,
+        observe_requests,
         ..SimulationOptions::default()
     });
     // Nor the warnings, which say for example where a moved file was found.

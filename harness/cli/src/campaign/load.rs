@@ -124,7 +124,8 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
             );
             return Err(flag("--provider", why));
         }
-        campaign.provider.clone_from(provider);
+        campaign.provider =
+            provider.starting_at(campaign.provider.start_time()).map_err(|why| flag("--provider", why))?;
     }
     campaign.concurrency = args.concurrency.unwrap_or(campaign.concurrency);
     campaign.rate = args.rate.unwrap_or(campaign.rate);

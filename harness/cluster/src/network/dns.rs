@@ -9,6 +9,7 @@ const PTR: u16 = 12;
 const AAAA: u16 = 28;
 /// The code for a name that does not exist.
 const NO_SUCH_NAME: u8 = 3;
+const SERVER_FAILURE: u8 = 2;
 /// Docker's lifetime of an answer, in seconds.
 const TTL: u32 = 600;
 /// What every resolver accepts over UDP. There is no TCP, so further records are left out.
@@ -22,6 +23,8 @@ pub(super) struct Query<'a> {
     /// In lowercase, without a final dot.
     pub name: String,
     kind: u16,
+    /// The lifetime of its answer.
+    pub ttl: u32,
 }
 
 impl<'a> Query<'a> {
@@ -42,7 +45,12 @@ impl<'a> Query<'a> {
             labels.push(String::from_utf8_lossy(label).to_ascii_lowercase());
         }
         let bytes = bytes.get(..at + 4).filter(|question| question.len() <= LENGTH_MAX)?;
-        Some(Query { bytes, name: labels.join("."), kind: u16::from_be_bytes([bytes[at], bytes[at + 1]]) })
+        Some(Query {
+            bytes,
+            ttl: TTL,
+            name: labels.join("."),
+            kind: u16::from_be_bytes([bytes[at], bytes[at + 1]]),
+        })
     }
 
     /// The address whose name is asked for.
@@ -59,17 +67,25 @@ impl<'a> Query<'a> {
         self.reply(name.is_some(), name.map(encoded).into_iter().collect())
     }
 
-    /// For a name with these addresses. Their order changes from query to query, which spreads connections.
+    pub fn reply_with_failure(&self) -> Vec<u8> {
+        let mut reply = self.reply(true, Vec::new());
+        reply[3] |= SERVER_FAILURE;
+        reply
+    }
+
+    /// Changes the order of addresses from query to query, which spreads connections.
+    pub fn rotate(&self, addresses: &mut [IpAddr]) {
+        addresses.rotate_left(usize::from(self.bytes[0] ^ self.bytes[1]) % addresses.len().max(1));
+    }
+
+    /// For a name with these addresses.
     pub fn reply_with_addresses(&self, addresses: &[IpAddr]) -> Vec<u8> {
         let record = |address: &IpAddr| match (address, self.kind) {
             (IpAddr::V4(address), A) => Some(address.octets().to_vec()),
             (IpAddr::V6(address), AAAA) => Some(address.octets().to_vec()),
             _ => None,
         };
-        let mut records: Vec<Vec<u8>> = addresses.iter().filter_map(record).collect();
-        let first = usize::from(self.bytes[0] ^ self.bytes[1]) % records.len().max(1);
-        records.rotate_left(first);
-        self.reply(!addresses.is_empty(), records)
+        self.reply(!addresses.is_empty(), addresses.iter().filter_map(record).collect())
     }
 
     fn reply(&self, exists: bool, records: Vec<Vec<u8>>) -> Vec<u8> {
@@ -83,7 +99,7 @@ impl<'a> Query<'a> {
         reply[6..HEADER].fill(0);
         for data in records {
             let (kind, length) = (self.kind.to_be_bytes(), (data.len() as u16).to_be_bytes());
-            let record = [&SAME_NAME[..], &kind, &INTERNET, &TTL.to_be_bytes(), &length, &data].concat();
+            let record = [&SAME_NAME[..], &kind, &INTERNET, &self.ttl.to_be_bytes(), &length, &data].concat();
             if reply.len() + record.len() <= LENGTH_MAX {
                 reply.extend(record);
                 reply[7] += 1;

@@ -3,12 +3,14 @@
 //! These types connect squall's own crates. They are not part of the stable API.
 
 mod dns;
+mod server;
 
 use std::net::{IpAddr, Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
 
 use crate::NodeName;
+pub use server::{NameCommand, NameFault, NameReply, NameServer};
 
 /// Where a container finds its name server, as under Docker.
 pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
@@ -16,6 +18,19 @@ pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
 pub const RESOLV_CONF: &str = "nameserver 127.0.0.11\noptions ndots:0\n";
 /// The name of the host on which client programs run.
 pub const CLIENTS: &str = "clients";
+
+/// How a node finds the others.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Naming {
+    /// By `/etc/hosts`.
+    #[default]
+    Hosts,
+    /// By the name server.
+    Server,
+    /// The same, and the answer is an *alias*: an address that leads to the node until it is replaced, as that of a cloud's
+    /// endpoint does. The node's own address always works, because descriptions write it into commands.
+    Aliases,
+}
 
 /// A node's place in the networks of a Compose file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,8 +90,12 @@ impl Directory {
         let is_extra = |name: &String| {
             self.networking(viewer).is_some_and(|own| own.extra_hosts.iter().any(|(extra, _)| extra == name))
         };
-        let is_listed =
-            |name: &&String| !has_networks || is_extra(name) || addresses_of(&lines, name).len() < 2;
+        let asks = self.naming(viewer) != Naming::Hosts;
+        let is_listed = |name: &&String| match addresses_of(&lines, name)[..] {
+            _ if is_extra(name) => true,
+            [only] => !asks || self.host_at(only) == Some(viewer),
+            _ => !asks && !has_networks,
+        };
         let mut text = String::from("127.0.0.1 localhost\n::1 localhost\n");
         for (address, names) in &lines {
             let names: Vec<&str> = names.iter().filter(is_listed).map(String::as_str).collect();
@@ -87,21 +106,23 @@ impl Directory {
         text
     }
 
-    /// The name server's reply to a datagram from the host at this place. `None` if that is no query.
-    pub fn reply(&self, viewer: usize, query: &[u8]) -> Option<Vec<u8>> {
-        let query = dns::Query::parse(query)?;
-        let mut lines = self.lines(viewer);
-        lines.push((Ipv4Addr::LOCALHOST.into(), vec!["localhost".to_owned()]));
-        if let Some(address) = query.reversed_address() {
-            let line = lines.iter().find(|(own, names)| *own == address && !names.is_empty());
-            return Some(query.reply_with_name(line.map(|(_, names)| &*names[0])));
-        }
+    pub fn naming(&self, host: usize) -> Naming {
+        self.0.get(host).map_or(Naming::Hosts, |(host, _)| host.naming)
+    }
+
+    fn host_at(&self, address: IpAddr) -> Option<usize> {
+        self.0.iter().position(|(host, main)| {
+            *main == address || host.networking.addresses().any(|(it, _)| it == address)
+        })
+    }
+
+    /// The addresses of a name among the `lines` of the host at this place.
+    fn look_up(&self, viewer: usize, lines: &[Line], name: &str) -> Vec<IpAddr> {
         // Docker also knows each name with that of its network as the domain.
         let networks = self.networking(viewer).into_iter().flat_map(|own| &own.networks);
-        let short =
-            networks.filter_map(|it| query.name.strip_suffix(&format!(".{}", it.network.to_lowercase())));
-        let mut found = [&*query.name].into_iter().chain(short).map(|name| addresses_of(&lines, name));
-        Some(query.reply_with_addresses(&found.find(|all| !all.is_empty()).unwrap_or_default()))
+        let short = networks.filter_map(|it| name.strip_suffix(&format!(".{}", it.network.to_lowercase())));
+        let mut found = [name].into_iter().chain(short).map(|name| addresses_of(lines, name));
+        found.find(|all| !all.is_empty()).unwrap_or_default()
     }
 
     fn networking(&self, host: usize) -> Option<&Networking> {

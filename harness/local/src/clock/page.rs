@@ -4,7 +4,7 @@ use std::ffi::CStr;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
 use std::ptr::NonNull;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -34,13 +34,16 @@ struct Shared {
     writer: Mutex<()>,
     /// The latest generation that a reader was seen to have used.
     seen: AtomicU64,
+    /// The offset that counts as true time, in nanoseconds.
+    date: AtomicI64,
 }
 
 impl ClockPage {
     /// A clock that shows true time.
     pub fn new() -> io::Result<Self> {
         let page = MappedPage::create()?;
-        let shared = Shared { page, writer: Mutex::new(()), seen: AtomicU64::new(0) };
+        let shared =
+            Shared { page, writer: Mutex::new(()), seen: AtomicU64::new(0), date: AtomicI64::new(0) };
         Ok(ClockPage { shared: Arc::new(shared), strobe: Mutex::new(None) })
     }
 
@@ -114,6 +117,11 @@ impl Clock for ClockPage {
         self.set(change).map(|_| ())
     }
 
+    fn set_date(&self, offset_nanos: i64) -> Result<(), Error> {
+        self.shared.date.store(offset_nanos, Ordering::Relaxed);
+        self.set(ClockChange::Reset).map(drop)
+    }
+
     fn read(&self) -> ClockReading {
         self.reading()
     }
@@ -149,7 +157,14 @@ impl Shared {
                 std::thread::sleep(Duration::from_nanos(current.switch_at.abs_diff(now)));
                 continue;
             }
-            let next = current.changed(change, now).map_err(|refusal| refuse(change, refusal))?;
+            let dated =
+                current.changed(change, now).and_then(|next| match self.date.load(Ordering::Relaxed) {
+                    date if date != 0 && change == ClockChange::Reset => {
+                        next.changed(ClockChange::Jump(date), now)
+                    }
+                    _ => Ok(next),
+                });
+            let next = dated.map_err(|refusal| refuse(change, refusal))?;
             let generation = page.prepare(&next);
             // Published late, a switch would be behind readers that still use the old line: start again.
             let late = next.is_pending(now) && real_nanos() > next.switch_at - LEAD_NANOS / 2;
@@ -167,7 +182,12 @@ impl Shared {
         // Two readers may store their generations in either order; what was seen stays seen.
         let seen = page.seen.0.load(Ordering::Relaxed);
         let seen = self.seen.fetch_max(seen, Ordering::Relaxed).max(seen);
-        ClockReading { offset_nanos: mapping.at(now) - now, rate: mapping.rate_at(now), generation, seen }
+        ClockReading {
+            offset_nanos: mapping.at(now) - now - self.date.load(Ordering::Relaxed),
+            rate: mapping.rate_at(now),
+            generation,
+            seen,
+        }
     }
 }
 

@@ -36,6 +36,7 @@ use nix::errno::Errno;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{AccessFlags, access, pivot_root};
+use squall_cluster::network::{Naming, RESOLV_CONF};
 use squall_cluster::stored_runs::folders_of_runs;
 
 use crate::procfs::mount_proc;
@@ -107,6 +108,10 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     }
     tree.replace(Path::new("/etc/hosts"), &plan.directory.hosts_file(node.port.into()))
         .map_err(failed("writing /etc/hosts"))?;
+    if plan.directory.naming(node.port.into()) != Naming::Hosts {
+        tree.replace(Path::new("/etc/resolv.conf"), RESOLV_CONF)
+            .map_err(failed("writing /etc/resolv.conf"))?;
+    }
     let view = tree.view();
     drop((tree, shown, data));
     change_root(&root).map_err(Failed::at("entering a node's root"))?;

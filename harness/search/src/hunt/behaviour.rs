@@ -11,11 +11,14 @@ use squall_simulated::internal::Waits;
 use super::layout::Layout;
 use super::sites::{call_of, verb_of};
 use super::space::{Hints, Scenario, Track};
+use super::sweep::Sweep;
 
 /// The runs after which a role is taken not to do what it has not done.
 const RUNS_TO_KNOW: u64 = 2;
 /// What is left of the weight of a track that seems pointless. Another option or a rare path may still give it a point.
 const POINTLESS: f64 = 0.03;
+/// The factor for the weight of the sweep until it has tried everything once.
+const UNSWEPT: f64 = 8.0;
 /// Shorter waits are polls and ticks.
 const TIMEOUT_MIN_MILLIS: u64 = 50;
 /// The timeouts of each node and run that are noted, and the most that are kept.
@@ -58,6 +61,7 @@ pub(super) struct Behaviour {
     needed: Option<u64>,
     /// The least processor seconds of a run, and of one of its operations.
     cheapest: Option<(f64, f64)>,
+    pub sweep: Sweep,
 }
 
 impl Behaviour {
@@ -106,6 +110,11 @@ impl Behaviour {
 
     /// The factor for the weight of a track.
     pub fn worth(&self, track: &Track) -> f64 {
+        match track.scenario {
+            Scenario::Requests if self.sweep.is_pointless() => return POINTLESS,
+            Scenario::Requests if self.sweep.has_untried() && track.is_brief => return UNSWEPT,
+            _ => {}
+        }
         let Some(role) = self.roles.get(&track.role).filter(|_| self.runs >= RUNS_TO_KNOW) else {
             return 1.0;
         };
@@ -133,6 +142,7 @@ impl Behaviour {
             affordable: self
                 .cheapest
                 .map(|(run, each)| rounded(seconds * (run / COSTLY_SECONDS).max(1.0) / each).unwrap_or(1)),
+            batch: (track.scenario == Scenario::Requests).then(|| self.sweep.next()).flatten(),
             needed: self.needed,
             restarts: self.is_costly().then_some(if track.is_brief { 1 } else { 2 }),
             timeout: (!timeouts.is_empty() && !rng.chance(SHARE_OF_GUESSES))

@@ -12,7 +12,7 @@ use super::coverage::Coverage;
 use super::effects::planned;
 use super::recipe::{Recipe, takes_sites};
 use super::record::State;
-use super::space::{Scenario, Space, Track};
+use super::space::{Batch, Scenario, Space, Track};
 use super::steering::settings;
 
 /// The number of candidates in a row that may be skipped.
@@ -119,6 +119,7 @@ impl<'a> Guide<'a> {
             let track = self.track(state, coverage);
             match (self.best(track.as_ref(), state), track) {
                 (Some(pick), _) => break pick,
+                (None, Some(track)) if skip_batch(&track, state) => {}
                 (None, track) => track.iter().for_each(|it| self.give_up(it)),
             }
         };
@@ -128,6 +129,9 @@ impl<'a> Guide<'a> {
             pick.recipe.sites = state.sites.weights(&state.spoilers, &coverage.factors(&fault.name));
         }
         pick.recipe.add_sites(&mut pick.plan);
+        if let Some((batch, track)) = Batch::of(&pick.recipe.choices).zip(pick.track.as_ref()) {
+            state.behaviours.entry(track.target).or_default().sweep.count(&batch, false);
+        }
         state.effects.begin(&pick.plan);
         pick.track.iter().for_each(|track| state.shares.begin(track));
         pick
@@ -179,7 +183,9 @@ impl<'a> Guide<'a> {
                 continue;
             };
             let chance = state.steering.skip_chance(&settings(&pick.plan, &pick.recipe.choices));
-            let is_inert = state.effects.has_inert(&pick.plan, &self.space.asked);
+            // The sweep aims the same fault elsewhere each time.
+            let is_inert = Batch::of(&pick.recipe.choices).is_none()
+                && state.effects.has_inert(&pick.plan, &self.space.asked);
             if let Some(Pick { recipe: skipped, .. }) = last.replace(pick) {
                 state.seeds.insert(skipped.seed);
             }
@@ -245,6 +251,12 @@ impl<'a> Guide<'a> {
         plan.check_feasible(self.registry).ok()?;
         Some(Pick { recipe, plan, strategy: "retry", track: None, shares_start: false })
     }
+}
+
+/// Drops the sweep's next batch if the track is the sweep's, because no run can have it. Returns whether there was one.
+fn skip_batch(track: &Track, state: &mut State) -> bool {
+    track.scenario == Scenario::Requests
+        && state.behaviours.get_mut(&track.target).is_some_and(|it| it.sweep.skip())
 }
 
 #[cfg(test)]

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use squall_campaign::campaign::RunPlan;
-use squall_engine::described::roles;
+use squall_engine::described::{Group, roles};
+use squall_facts::faults::Trait;
 
 use super::space::{Space, WHOLE};
 
@@ -24,6 +25,11 @@ pub(super) struct Part {
 pub(super) struct Layout {
     pub target: String,
     pub parts: Vec<Part>,
+    /// The faults that its description defines, and all that the sweep may use.
+    pub own_faults: BTreeSet<String>,
+    pub swept: BTreeSet<String>,
+    /// The nodes that only host the test.
+    pub spared: Vec<usize>,
 }
 
 impl Layout {
@@ -46,7 +52,17 @@ impl Layout {
                 .map(|it| part(&it.name, format!("{prefix}{}", it.name), it.nodes.clone()))
                 .collect(),
         };
-        Layout { target: target.name().to_owned(), parts }
+        let own_faults: BTreeSet<_> = Group::all(&*target).iter().flat_map(Group::own_faults).collect();
+        let built_in = Trait::OfApplications.faults().chain(Trait::ConnectionAge.faults()).map(str::to_owned);
+        let swept = built_in.chain(own_faults.clone()).filter(|fault| space.may_sweep(plan, fault)).collect();
+        let spared = target.described().map(|it| it.spared()).unwrap_or_default();
+        Layout { target: target.name().to_owned(), parts, own_faults, swept, spared }
+    }
+
+    /// The roles of two nodes, if one role calls another. No proxy stands between replicas, and a test is not what is tested.
+    pub fn caller_and_server(&self, from: Option<usize>, to: usize) -> Option<[&Part; 2]> {
+        let both = [self.part_of(from.filter(|node| !self.spared.contains(node))?)?, self.part_of(to)?];
+        (both[0].nodes != both[1].nodes).then_some(both)
     }
 
     pub fn part_of(&self, node: usize) -> Option<&Part> {

@@ -41,6 +41,7 @@ mod sites;
 mod space;
 mod steering;
 mod summary;
+mod sweep;
 mod tally;
 pub(crate) mod verdict;
 

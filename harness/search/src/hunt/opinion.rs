@@ -89,6 +89,7 @@ async fn on_local(shared: &Shared<'_>, file: &Path) -> anyhow::Result<Fitted> {
             anyhow::bail!("only the simulation has the fault `{}`", fault.name);
         }
     }
-    campaign.provider = ProviderChoice::default();
+    campaign.provider =
+        ProviderChoice::default().starting_at(campaign.provider.start_time()).map_err(anyhow::Error::msg)?;
     fit(shared.registry, &mut campaign).await
 }

@@ -56,6 +56,7 @@ fn render(
     let keys = [
         ("name", Some("smallest".into())),
         ("provider", has_provider.then(|| json!(plan.provider))),
+        ("start_time", plan.provider.start_time().filter(|_| !has_provider).map(Json::from)),
         ("seed", Some(plan.seed.into())),
         ("targets", Some(json!([choice(&plan.target)]))),
         ("nodes", nodes.map(Json::from)),

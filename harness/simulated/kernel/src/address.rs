@@ -66,6 +66,8 @@ pub struct Addresses {
     network: u8,
     len: u8,
     fixed: [Fixed; FIXED],
+    /// The third byte of the alias that leads to each node. Its other aliases lead nowhere.
+    aliases: [u8; NODES],
 }
 
 impl Addresses {
@@ -74,7 +76,12 @@ impl Addresses {
 
     /// With the usual addresses moved to 10.`network`.0.0/16.
     pub const fn in_network(network: u8) -> Addresses {
-        Addresses { network, len: 0, fixed: [Fixed { ip: 0, prefix: 0, node: 0 }; FIXED] }
+        Addresses {
+            network,
+            len: 0,
+            aliases: [0; NODES],
+            fixed: [Fixed { ip: 0, prefix: 0, node: 0 }; FIXED],
+        }
     }
 
     /// Gives a node a fixed address. The first one replaces its usual one. False if there is no room.
@@ -84,6 +91,31 @@ impl Addresses {
         *free = Fixed { ip: ip.to_bits(), prefix, node };
         self.len += 1;
         true
+    }
+
+    /// Makes this the only alias that leads to its node.
+    pub fn set_alias(&mut self, alias: Ipv4Addr) {
+        if let Some(node) = self.node_of_alias(alias.to_bits()) {
+            self.aliases[node] = alias.octets()[2];
+        }
+    }
+
+    fn node_of_alias(&self, ip: u32) -> Option<usize> {
+        let [10, network, 128..=255, last @ 1..=255] = ip.to_be_bytes() else { return None };
+        Some(usize::from(last) - 1).filter(|node| network == self.network && *node < NODES)
+    }
+
+    /// Whether an address is an alias that leads nowhere.
+    pub(crate) fn is_retired(&self, ip: u32) -> bool {
+        self.node_of_alias(ip).is_some_and(|node| self.aliases[node] != ip.to_be_bytes()[2])
+    }
+
+    /// The node's own address if this is an alias, or else the same.
+    pub(crate) fn behind(&self, address: Address) -> Address {
+        Address {
+            ip: self.node_of_alias(address.ip).map_or(address.ip, |node| self.main(node as u8).0),
+            ..address
+        }
     }
 
     fn moved(&self, usual: Ipv4Addr) -> Ipv4Addr {
@@ -145,14 +177,14 @@ impl Addresses {
     }
 
     /// The endpoint that has an address; none for addresses within a host and for the harness's own.
-    pub(crate) fn endpoint(&self, ip: u32) -> Option<usize> {
+    pub fn endpoint(&self, ip: u32) -> Option<usize> {
         match ip.to_be_bytes() {
             [first, network, ..] if [first, network] != [10, self.network] => {
                 self.all_fixed().find(|it| it.ip == ip).map(|it| it.node.into())
             }
             [_, _, 0, n] if n > 0 && n as usize <= NODES => Some(n as usize - 1),
             [_, _, 1, n] if n > 0 && n as usize <= CLIENTS => Some(NODES + n as usize - 1),
-            _ => None,
+            _ => self.node_of_alias(ip).filter(|node| self.aliases[*node] != 0),
         }
     }
 }

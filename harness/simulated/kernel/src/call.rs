@@ -13,6 +13,9 @@ impl Kernel {
         {
             return Step::Done(result);
         }
+        if self.shortage.nodes != 0 && self.lacks_descriptor(call, program) {
+            return Step::Done(errno::EMFILE);
+        }
         if self.touches_disk(call, program) { Step::Disk } else { self.carry_out(call, program) }
     }
 
@@ -113,6 +116,20 @@ impl Kernel {
             own::ACCEPTED if a.max(b) <= address::UNBOUND as u64 => {
                 self.links.accepted(a as usize, b as usize) as i64
             }
+            own::FORGET => self.forget_connections(
+                [a >> 32, a & 0xffff_ffff].map(|it| it as usize),
+                b as u16,
+                c,
+                call.args[3] != 0,
+            ),
+            own::DIVERT => self.begin_to_divert(a, b as usize),
+            own::SET_DATE => {
+                self.date = a as i64;
+                0
+            }
+            own::KILL_CHILD => self.kill_child(a as u32, b, program),
+            own::LIMIT_DESCRIPTORS => self.limit_descriptors(a as u32, b as u32),
+            own::LACKED_DESCRIPTORS if a < address::NODES as u64 => self.lacked_descriptors(a as u8, b != 0),
             own::POINTS => self.points_call(call.args, program),
             own::DISK => {
                 self.ask = crate::Ask::Disk;

@@ -153,7 +153,11 @@ impl Kernel {
             let reply = self.fs.request.data.get();
             let len = reply.len().min(MESSAGE_MAX);
             bytes[..len].copy_from_slice(&reply[..len]);
-            self.answer_as(file, Head { from: to, to: from.ip, ..Head::ZERO }, &bytes[..len]);
+            self.answer_as(
+                file,
+                Head { at: self.now + self.fs.request.value, from: to, to: from.ip, ..Head::ZERO },
+                &bytes[..len],
+            );
         }
         Ok(span.len as i64)
     }

@@ -180,7 +180,7 @@ impl Kernel {
         if self.has_room_for_datagram(to, Head::LEN + bytes.len()) {
             let end = &mut self.files[to].end;
             self.buffers.put(end, end.sent + Head::LEN as u64, bytes);
-            self.commit(to, Head { at: self.now, len: bytes.len() as u32, ..head });
+            self.commit(to, Head { at: self.now.max(head.at), len: bytes.len() as u32, ..head });
         }
     }
 
@@ -313,6 +313,9 @@ impl Kernel {
         let (hears_refusal, own_host) = (f.remote == to || errors != 0, f.host);
         if self.is_name_server(to) {
             return self.ask_name_server(file, [from, to], span, program);
+        }
+        if self.addresses.is_retired(to.ip) {
+            return Ok(span.len as i64);
         }
         let link = self.addresses.link(from, to);
         let near = host == own_host && link.is_none();

@@ -2,7 +2,7 @@
 
 use crate::BUFFER;
 use crate::file::PAGE;
-use crate::stream::{Owed, Sending};
+use crate::stream::{Owed, Passage, Sending};
 
 /// Segments in flight to one end. Further ones are merged with the last.
 pub(crate) const SEGMENTS: usize = 32;
@@ -78,6 +78,11 @@ pub(crate) struct End {
     pub far: bool,
     /// It waits for the last ACK of the handshake, and is in no listener's queue yet.
     pub embryonic: bool,
+    pub passage: Passage,
+    /// It is a half of a diverted connection, so it has addresses that are not its own.
+    pub is_of_proxy: bool,
+    /// For the server's end of such a connection, the proxy's end towards the client.
+    pub outer: u16,
     /// A sender has found no room here.
     pub crowded: bool,
     /// Keepalive probes without an answer.
@@ -125,6 +130,9 @@ impl End {
         gone: false,
         far: false,
         embryonic: false,
+        passage: Passage::Open,
+        is_of_proxy: false,
+        outer: 0,
         crowded: false,
         probes: 0,
         error: 0,

@@ -60,6 +60,7 @@ mod schedule;
 pub mod segments;
 mod semaphores;
 mod shared;
+mod shortage;
 mod signal;
 mod signalfd;
 mod sockaddr;
@@ -161,6 +162,24 @@ pub mod own {
     pub const KEEP_REPLIES: u64 = 0x5351_000a;
     /// Returns how many connections were established over a link: from, to.
     pub const ACCEPTED: u64 = 0x5351_000b;
+    /// Forgets connections: from and to in 32 bits each, a port or 0, their least idle time, whether to reset. Returns how many.
+    #[doc(hidden)]
+    pub const FORGET: u64 = 0x5351_0030;
+    /// Diverts connections: the descriptor of a listener for their halves, and an endpoint that is spared.
+    #[doc(hidden)]
+    pub const DIVERT: u64 = 0x5351_0031;
+    /// Moves the date of all programs but the first by so many nanoseconds.
+    #[doc(hidden)]
+    pub const SET_DATE: u64 = 0x5351_0032;
+    /// Kills a descendant of a process: its id, and a number that selects one. Returns 1 if there was any.
+    #[doc(hidden)]
+    pub const KILL_CHILD: u64 = 0x5351_0033;
+    /// Limits the descriptors of a process and its descendants: its id, and how many more they may open.
+    #[doc(hidden)]
+    pub const LIMIT_DESCRIPTORS: u64 = 0x5351_0034;
+    /// Returns how many calls have failed for that on a node: its place, and whether the limits end.
+    #[doc(hidden)]
+    pub const LACKED_DESCRIPTORS: u64 = 0x5351_0035;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
     pub const POINTS: u64 = 0x5351_0020;
 }

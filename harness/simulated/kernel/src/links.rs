@@ -172,6 +172,13 @@ impl Links {
         policy.resets()
     }
 
+    /// Counts a segment of a forgotten connection.
+    pub(crate) fn count_silenced(&mut self, link: Link) {
+        if let Some(Route { from, to, .. }) = link {
+            self.states[from][to].counters.silenced += 1;
+        }
+    }
+
     /// Counts a connection that was established over a link.
     pub(crate) fn count_accepted(&mut self, link: Link) {
         if let Some(Route { from, to, .. }) = link {

@@ -176,16 +176,22 @@ impl Kernel {
             let shared = both(option::REUSEPORT) || (both(option::REUSEADDR) && other.kind != Kind::Listener);
             let gone =
                 matches!(other.kind, Kind::Free | Kind::Orphan) || other.end.closed || other.end.embryonic;
-            !gone && other.protocol == f.protocol && other.is_at(address, families, f.host) && !shared
+            !gone
+                && !other.end.is_of_proxy
+                && other.protocol == f.protocol
+                && other.is_at(address, families, f.host)
+                && !shared
         })
     }
 
     /// The socket of this kind that gets what `from` sends to an address on a host. The most specific one wins; among
     /// those with `SO_REUSEPORT` a hash of the sender decides.
     pub(crate) fn socket_at(&self, kind: Kind, to: Address, host: u8, from: Address) -> Option<usize> {
+        let to = self.addresses.behind(to);
         let matching = self.tables.listed.iter().filter(|file| {
             let f = &self.files[*file];
-            let listens = kind == Kind::Listener || f.remote.port == 0 || f.remote == from;
+            let listens =
+                kind == Kind::Listener || f.remote.port == 0 || self.addresses.behind(f.remote) == from;
             f.kind == kind && f.protocol != 0 && listens && f.is_at(to, to.families(), host)
         });
         matching.max_by_key(|file| {

@@ -3,6 +3,7 @@
 mod buffers;
 mod delayed;
 mod keepalive;
+mod middlebox;
 mod near;
 mod pipe;
 mod replies;
@@ -14,6 +15,7 @@ mod tests;
 
 pub(crate) use buffers::{Buffers, PARTS_MAX, Span};
 pub(crate) use delayed::Owed;
+pub(crate) use middlebox::{Diversion, Passage};
 pub(crate) use pipe::Pipe;
 pub(crate) use replies::Replies;
 pub use replies::{LostReply, ReplyRule};
@@ -185,7 +187,7 @@ impl Kernel {
         }
         self.files[to].end.sent += span.len as u64;
         self.files[to].end.sender = self.mine().id;
-        self.falsify_reply(to, span.len as u64, self.link(file));
+        self.falsify_reply(to, span.len as u64, self.link(file).filter(|_| self.files[to].end.far));
         self.note_sent(file, to, span.len);
         if self.files[to].end.far {
             self.transmit(file, span.len);

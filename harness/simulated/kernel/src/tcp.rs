@@ -181,7 +181,7 @@ impl Kernel {
         };
         (new.host, new.family, new.protocol) = (server.host, server.family, server.protocol);
         (new.packets, new.families, new.options) = (server.packets, server.families, server.options);
-        (new.local, new.remote, new.made) = (client.remote, client.local, client.made);
+        (new.local, new.remote, new.made) = (self.addresses.behind(client.remote), client.local, client.made);
         if client.is_unix() {
             (new.name, new.peer_name, client.peer_name) = (server.name, client.name, server.name);
             (new.peer_process, client.peer_process) = (client.process, server.process);
@@ -201,6 +201,11 @@ impl Kernel {
 
     /// Puts the server's end of a new connection into a listener's queue, which holds a reference to it.
     pub(crate) fn admit(&mut self, file: usize, listener: usize) {
+        let file = self.divert(file).unwrap_or(file);
+        self.enter_queue(file, listener);
+    }
+
+    pub(crate) fn enter_queue(&mut self, file: usize, listener: usize) {
         self.files[file].references = 1;
         let mut queue = self.files[listener].queue;
         queue.push(file, &mut self.files);

@@ -58,10 +58,16 @@ impl Kernel {
     }
 
     pub(crate) fn wall_of(&mut self, host: u8) -> u64 {
-        let (host, now) = (host as usize, self.now);
-        let Some(wall) = self.walls.get_mut(host) else { return now + EPOCH };
-        wall.seen = wall.generation;
-        wall.at(now).max(0) as u64
+        if let Some(wall) = self.walls.get_mut(usize::from(host)) {
+            wall.seen = wall.generation;
+        }
+        self.unseen_wall(host)
+    }
+
+    /// The same without counting as a reading. The engine keeps the usual date, from which the times of a run's log count.
+    pub(crate) fn unseen_wall(&self, host: u8) -> u64 {
+        let shown = self.walls.get(usize::from(host)).unwrap_or(&Wall::RIGHT).at(self.now);
+        shown.saturating_add(if self.date == 0 || self.is_engine() { 0 } else { self.date }).max(0) as u64
     }
 
     /// When the running program's wall clock will show a time, if nobody changes it until then.

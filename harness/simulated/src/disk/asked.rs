@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use squall_cluster::crash_states::{Outcome, Search, Step};
+use squall_cluster::network::{NameCommand, NameReply};
 use squall_cluster::{Discarded, DiskCounters, DiskFault, PowerLoss};
 
 /// A question about the disk of a node.
@@ -18,6 +19,8 @@ pub(crate) struct Question {
 pub(crate) enum Ask {
     /// Gives all hosts their names. The question's node does not matter.
     Hosts(crate::root::Hosts),
+    /// For the name server. The question's node does not matter.
+    Names(NameCommand),
     /// Put the data directory of a container into its first state.
     ResetVolumes,
     /// Watch this folder from now on: nothing of it is at risk yet. The seed decides which calls are harmed where a share is.
@@ -62,6 +65,7 @@ pub(crate) enum Answer {
     Counters(DiskCounters),
     Count(u64),
     Step(Step),
+    Names(NameReply),
     /// Why not.
     Refused(String),
 }

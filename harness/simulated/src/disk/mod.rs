@@ -160,6 +160,7 @@ impl Disks {
         match &question.ask {
             Ask::Watch { .. }
             | Ask::Hosts(_)
+            | Ask::Names(_)
             | Ask::ResetVolumes
             | Ask::Permit(_)
             | Ask::Sequel(_)

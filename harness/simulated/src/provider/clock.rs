@@ -62,6 +62,11 @@ fn set(node: usize, change: Change) -> Result<(), Error> {
 
 #[async_trait]
 impl Clock for SimulatedClock {
+    fn set_date(&self, offset_nanos: i64) -> Result<(), Error> {
+        let set = within::plain(squall_kernel::own::SET_DATE, [offset_nanos as u64, 0, 0, 0]);
+        set.map(drop).map_err(|e| Error::io("setting the simulated date", e))
+    }
+
     async fn change(&self, change: ClockChange) -> Result<(), Error> {
         self.end_strobe()?;
         match change {

@@ -1,18 +1,22 @@
 //! The simulated network's links.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
-use squall_cluster::connections::{Connections, PortPolicy, ReplyRule};
-use squall_cluster::{Endpoint, Error, LinkCounters, LinkPolicy, Links};
-use squall_kernel::{Policy, address};
+use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, ReplyRule};
+use squall_cluster::network::{NameCommand, NameReply};
+use squall_cluster::{ClientNet, Endpoint, Error, LinkCounters, LinkPolicy, Links};
+use squall_kernel::{Policy, address, own};
 
+use super::diversion::Queue;
+use crate::disk::{Answer, Ask, Question};
 use crate::within;
 
 /// Policies as they were asked for; the simulated kernel has them too.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct SimulatedLinks {
+    addresses: address::Addresses,
     policies: Mutex<BTreeMap<(Endpoint, Endpoint), LinkPolicy>>,
     ports: Mutex<Vec<PortPolicy>>,
 }
@@ -26,6 +30,10 @@ fn place(end: Endpoint) -> usize {
 }
 
 impl SimulatedLinks {
+    pub fn new(addresses: address::Addresses) -> Self {
+        SimulatedLinks { addresses, policies: Mutex::default(), ports: Mutex::default() }
+    }
+
     fn policies(&self) -> MutexGuard<'_, BTreeMap<(Endpoint, Endpoint), LinkPolicy>> {
         self.policies.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -88,6 +96,7 @@ fn for_kernel(rule: &ReplyRule) -> Result<squall_kernel::ReplyRule, Error> {
     own.ok_or_else(|| Error::Invalid(format!("the simulation cannot apply {rule:?}")))
 }
 
+#[async_trait]
 impl Connections for SimulatedLinks {
     fn set_ports(&self, policies: &[PortPolicy]) -> Result<(), Error> {
         let mut ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
@@ -114,6 +123,25 @@ impl Connections for SimulatedLinks {
 
     fn keep_replies(&self, id: u32) -> Result<u64, Error> {
         within::keep_replies(id).map_err(|e| Error::io("removing a rule for lost replies", e))
+    }
+
+    fn forget(&self, Forgetting { link: (from, to), port, idle, resets }: Forgetting) -> Result<u64, Error> {
+        let (link, idle) =
+            ((place(from) << 32 | place(to)) as u64, idle.as_nanos().try_into().unwrap_or(u64::MAX));
+        within::plain(own::FORGET, [link, port.unwrap_or(0).into(), idle, resets.into()])
+            .map_err(|e| Error::io("forgetting simulated connections", e))
+    }
+
+    async fn divert(&self, spared: usize, _: Arc<dyn ClientNet>) -> Result<Box<dyn Diversion>, Error> {
+        let queue = Queue::open(self.addresses, place(Endpoint::Client(spared))).await;
+        Ok(Box::new(queue.map_err(|e| Error::io("diverting simulated connections", e))?))
+    }
+
+    fn names(&self, command: NameCommand) -> Result<NameReply, Error> {
+        match within::ask_disk(&Question { node: 0, ask: Ask::Names(command) }) {
+            Ok(Answer::Names(reply)) => Ok(reply),
+            other => Err(Error::Broken(format!("the simulated name server has answered {other:?}"))),
+        }
     }
 
     fn accepted(&self, from: Endpoint, to: Endpoint) -> Option<u64> {

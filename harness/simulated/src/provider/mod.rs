@@ -4,11 +4,13 @@
 mod clock;
 mod crash_states;
 mod disk;
+mod diversion;
 mod links;
 mod named;
 mod node;
 mod points;
 mod processes;
+mod shortage;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -125,7 +127,7 @@ fn provision(spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
         teardown: Box::new(Down(nodes.iter().chain([&clients]).cloned().collect())),
         nodes: nodes.into_iter().map(|n| n as Arc<dyn Node>).collect(),
         net: Arc::new(Net(addresses)),
-        links: Some(Arc::new(SimulatedLinks::default())),
+        links: Some(Arc::new(SimulatedLinks::new(addresses))),
         client_host: Some(clients),
     })
 }

@@ -442,6 +442,10 @@ impl Node for SimulatedNode {
         self.clock.clone().map(|clock| clock as Arc<dyn Clock>)
     }
 
+    fn processes(&self) -> Option<&dyn squall_cluster::processes::Processes> {
+        Some(self)
+    }
+
     fn disk(&self) -> Option<Arc<dyn Disk>> {
         self.disk.clone().map(|disk| disk as Arc<dyn Disk>)
     }

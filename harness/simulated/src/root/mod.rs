@@ -43,6 +43,7 @@ use std::process::Command;
 
 use serde::{Deserialize, Serialize};
 use squall_cluster::container::Volumes;
+use squall_cluster::network::NameServer;
 use squall_cluster::private_folders::{PRIVATE, needed};
 use squall_kernel::Kernel;
 use squall_kernel::files::Op;
@@ -99,6 +100,7 @@ struct Machine {
     started: BTreeSet<u8>,
     /// `None` until there is a cluster.
     hosts: Option<Hosts>,
+    name_server: NameServer,
     /// What [`Hosts::visible`] needs in private folders.
     shown: OnceCell<Vec<PathBuf>>,
     /// Files of bases, as they were when the run first looked.
@@ -163,6 +165,7 @@ impl Files {
             volumes,
             started,
             hosts: None,
+            name_server: NameServer::default(),
             shown,
             seen,
             positions,
@@ -203,12 +206,18 @@ impl Files {
             return reset
                 .map_or_else(|e| Answer::Refused(format!("resetting volumes: {e}")), |()| Answer::Done);
         }
+        if let Ask::Names(command) = question.ask {
+            let reply = self.machine.name_server.obey(command);
+            self.machine.route_aliases(kernel);
+            return Answer::Names(reply);
+        }
         let Ask::Hosts(hosts) = question.ask else { return self.disks.answer(&question, kernel) };
         match addresses_of(&hosts.names) {
             Ok(addresses) => kernel.addresses = addresses,
             Err(e) => return Answer::Refused(e.to_string()),
         }
         (self.machine.hosts, self.machine.shown) = (Some(hosts), OnceCell::new());
+        self.machine.route_aliases(kernel);
         let named = self.roots.values_mut().try_for_each(|root| root.write_names(&self.machine, kernel));
         named.map_or_else(|e| Answer::Refused(format!("writing /etc/hosts: {e}")), |()| Answer::Done)
     }

@@ -3,7 +3,7 @@
 use std::io;
 
 use squall_cluster::NodeName;
-use squall_cluster::network::{self, CLIENTS, Directory};
+use squall_cluster::network::{self, CLIENTS, Directory, Naming};
 use squall_kernel::Kernel;
 use squall_kernel::address::{Addresses, HARNESS};
 
@@ -21,6 +21,14 @@ pub(crate) fn addresses_of(nodes: &[NodeName]) -> io::Result<Addresses> {
 }
 
 impl Machine {
+    /// Tells the network which aliases the name server gives out.
+    pub(super) fn route_aliases(&self, kernel: &mut Kernel) {
+        let (directory, nodes) = self.directory(HARNESS, kernel);
+        for node in (0..nodes).filter(|node| directory.naming(*node) != Naming::Hosts) {
+            kernel.addresses.set_alias(self.name_server.alias(&directory, node));
+        }
+    }
+
     /// All hosts with the clients' last, and the place of this one among them.
     fn directory(&self, host: u8, kernel: &Kernel) -> (Directory, usize) {
         let (names, clients) =
@@ -44,14 +52,14 @@ impl Root {
         let container = self.container.as_ref().map(|container| &container.root);
         let hostname = container.and_then(|root| root.hostname.as_ref()).unwrap_or(&self.name);
         kernel.set_host_name(self.host, hostname.as_bytes());
-        let resolver = if container.is_some() {
+        let (directory, place) = machine.directory(self.host, kernel);
+        let resolver = if container.is_some() || directory.naming(place) != Naming::Hosts {
             kernel.give_name_server(self.host.into());
             network::RESOLV_CONF
         } else {
             // No name server answers. One on the host itself refuses at once, where the machine's would time out.
             "nameserver 127.0.0.1\n"
         };
-        let (directory, place) = machine.directory(self.host, kernel);
         let contents = [directory.hosts_file(place), format!("{hostname}\n"), resolver.to_owned()];
         let etc = self.own.join("etc");
         if !etc.symlink_metadata()?.is_dir() {
@@ -68,8 +76,11 @@ impl View<'_> {
     /// Answers a query to the name server.
     pub(super) fn resolve_name(&mut self) -> io::Result<()> {
         let (directory, place) = self.machine.directory(self.root.host, self.kernel);
-        match directory.reply(place, self.kernel.fs.request.paths[0].get()) {
-            Some(reply) => self.reply_data(&reply),
+        match self.machine.name_server.reply(&directory, place, self.kernel.fs.request.paths[0].get()) {
+            Some((reply, delay)) => {
+                self.kernel.fs.request.value = delay.as_nanos() as u64;
+                self.reply_data(&reply)
+            }
             None => refuse(libc::EINVAL),
         }
     }

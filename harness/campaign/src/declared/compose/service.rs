@@ -52,7 +52,7 @@ pub(super) fn role(
     let of_service = |text: String| Complaint::new(text, None);
     let (name, mut scope) = (role_name(&service.name), scope.clone());
     scope.set_ports(&ports);
-    let Written { mut of, mut keys, mut nodes, .. } = Written::decode(own, &mut scope)?;
+    let Written { mut of, mut keys, for_faults, mut nodes, .. } = Written::decode(own, &mut scope)?;
     roles::check_no_options(own)?;
     (of.once, of.count) = (runs_once(service, project), Some(service.replicas as usize));
     if of.once {
@@ -86,7 +86,7 @@ pub(super) fn role(
     (image.ready_port, image.env) = (ports.get("client").copied().filter(|_| needs_port), of.env.clone());
     nodes.ports = ports;
 
-    let written = Written { of, keys, nodes, image: Some(image) };
+    let written = Written { of, keys, for_faults, nodes, image: Some(image) };
     let (mut role, has_clients) = written.into_role(&name, whole, None).map_err(of_service)?;
     for dependency in &service.depends_on {
         let list =

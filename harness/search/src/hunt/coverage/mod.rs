@@ -161,6 +161,18 @@ impl Coverage {
             let possible = layout.parts.iter().flat_map(|part| part.faults.iter().copied());
             self.requests.add(row(&layout.target, function, met.iter().collect(), possible.collect()));
         }
+        for seen in struck.survey.iter().flat_map(|it| &it.requests) {
+            let Some([from, to]) = layout.caller_and_server(seen.ends.from, seen.ends.to) else { continue };
+            let possible =
+                super::sweep::ways(seen).map(|(fault, _)| fault).filter(|it| layout.swept.contains(*it));
+            let link = format!("{} → {}", from.label, to.label);
+            self.requests.add(row(
+                &link,
+                &seen.kind.to_string(),
+                seen.met.iter().collect(),
+                possible.collect(),
+            ));
+        }
         for (site, (node, functions)) in
             sites.iter().filter_map(|site| Some((&site.site, site.functions.as_ref()?)))
         {

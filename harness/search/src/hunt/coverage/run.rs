@@ -6,6 +6,7 @@ use squall_checkers::run::windows;
 use squall_facts::faults::plain_form;
 use squall_facts::notes::FailpointHit;
 use squall_history::{History, Op};
+use squall_requests::Survey;
 use squall_simulated::SiteCount;
 
 use crate::hunt::sites::call_of;
@@ -26,6 +27,8 @@ pub(in crate::hunt) struct Struck {
     /// By function.
     pub requests: BTreeMap<String, BTreeSet<String>>,
     pub hits: Vec<Hit>,
+    /// What the nodes have asked of each other, if the run has looked.
+    pub survey: Option<Survey>,
 }
 
 impl Struck {
@@ -49,6 +52,8 @@ impl Struck {
             spans.push((fault, hit.fired_nanos.unwrap_or(note.time), note.time));
             struck.hits.push(Hit { fault: fault.to_owned(), node, after, before });
         }
+        let survey = history.notes.iter().find(|note| note.kind == Survey::NOTE);
+        struck.survey = survey.and_then(|note| serde_json::from_value(serde_json::json!(note.data)).ok());
         let healed = history.phase_start("heal").unwrap_or(u64::MAX);
         for op in history.ops().filter(|op| op.start < healed && was_sent(history, op)) {
             let met = struck.requests.entry(op.f.to_owned()).or_default();

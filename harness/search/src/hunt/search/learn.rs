@@ -13,7 +13,7 @@ use crate::hunt::coverage::{Struck, add_effort};
 use crate::hunt::effects::planned;
 use crate::hunt::layout::Layout;
 use crate::hunt::shares::FULL_COST;
-use crate::hunt::space::{ROLE, Scenario, WHOLE};
+use crate::hunt::space::{Batch, ROLE, Scenario, WHOLE};
 use crate::hunt::steering::settings;
 
 /// The share of the processor time above which failing runs starve the search.
@@ -83,6 +83,12 @@ impl Search<'_> {
         }
         let behaviour =
             self.record.state.behaviours.entry(self.guide.space.target_of(pick.recipe.seed)).or_default();
+        if pick.track.as_ref().is_some_and(|track| track.scenario == Scenario::Requests) {
+            behaviour.sweep.add(&layout, observed.struck.survey.as_ref().unwrap_or(&Default::default()));
+        }
+        if let Some(batch) = Batch::of(&pick.recipe.choices).filter(|_| outcome != RunOutcome::Pass) {
+            behaviour.sweep.count(&batch, true);
+        }
         let is_own = pick.plan.workload.name == OWN;
         if is_own && observed.reasons.iter().any(|it| matches!(it, Reason::TooFewOk { error: None, .. })) {
             behaviour.add_shortage(run.operations.total());

@@ -80,7 +80,7 @@ impl Faults<'_> {
     pub fn draw(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) -> Option<()> {
         (plan.schedule, plan.faults, plan.lanes) = (Vec::new(), Vec::new(), None);
         scenario.schedule(self, plan, dice)?;
-        if scenario == Scenario::Dense {
+        if [Scenario::Dense, Scenario::Requests].contains(&scenario) {
             return Some(());
         }
         self.maintenance(plan, scenario, dice);

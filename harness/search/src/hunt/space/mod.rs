@@ -11,6 +11,7 @@ mod fixed;
 mod load;
 mod quorums;
 mod request;
+mod requests;
 mod saturation;
 mod scenario;
 mod scope;
@@ -38,6 +39,7 @@ use crate::run::logs::mix;
 pub use dice::Choices;
 pub use fixed::Fixed;
 pub use request::{Hints, Track, is_requested};
+pub use requests::Batch;
 pub use scenario::Scenario;
 pub use scope::{ROLE, WHOLE};
 use support::{Support, Wishes};
@@ -245,6 +247,11 @@ impl<'a> Space<'a> {
     pub fn drawable(&self, plan: &RunPlan, role: &str, replicas: usize) -> BTreeSet<&'static str> {
         let own = self.targets.iter().find(|it| it.target.name == plan.target.name);
         own.map(|it| it.drawable(plan, role, replicas)).unwrap_or_default()
+    }
+
+    /// Whether the sweep may use this fault in runs like this one.
+    pub fn may_sweep(&self, plan: &RunPlan, fault: &str) -> bool {
+        self.targets.iter().any(|it| it.target.name == plan.target.name && it.may_sweep(plan, fault))
     }
 
     /// The run for `seed`. Consecutive seeds cycle through the targets, workloads and faults that the user named.

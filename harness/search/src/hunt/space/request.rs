@@ -1,6 +1,7 @@
 //! What a guided hunt asks of a draw. Each part becomes one of the draw's choices, so that its recipe repeats it.
 
 use super::dice::Choices;
+use super::requests::Batch;
 use super::scenario::Scenario;
 use super::scope::ROLE;
 
@@ -12,6 +13,8 @@ pub(super) const NEEDED: &str = "needed";
 pub(super) const RESTARTS: &str = "restarts";
 pub(super) const TIMEOUT: &str = "timeouts.ms";
 pub(super) const CALL: &str = "inputs.call";
+/// A [`Batch`] as JSON, or `null`. Only the scenario `requests` has it.
+pub(super) const SWEEP: &str = "requests";
 /// The values of [`SIZE`].
 pub(super) const BRIEF: &str = "brief";
 const FULL: &str = "full";
@@ -44,6 +47,8 @@ pub struct Hints {
     pub timeout: Option<u64>,
     /// A call of a failpoint that changes nothing, and that the role makes.
     pub call: Option<String>,
+    /// What the sweep tries next.
+    pub batch: Option<Batch>,
 }
 
 impl Track {
@@ -58,6 +63,10 @@ impl Track {
             (NEEDED, number(hints.needed)),
             (RESTARTS, number(hints.restarts)),
             (TIMEOUT, number(hints.timeout)),
+            (
+                SWEEP,
+                (self.scenario == Scenario::Requests).then(|| serde_json::json!(hints.batch).to_string()),
+            ),
             (CALL, hints.call.clone()),
         ];
         all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
@@ -66,5 +75,5 @@ impl Track {
 
 /// Whether a choice is the same in all draws for one request, so that skipping seeds cannot avoid it.
 pub fn is_requested(choice: &str) -> bool {
-    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, NEEDED, RESTARTS].contains(&choice)
+    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, NEEDED, RESTARTS, SWEEP].contains(&choice)
 }

@@ -14,7 +14,7 @@ use super::dice::{Dice, SPECIAL};
 use super::faults::{Faults, thread_schedules};
 use super::request::{RESTARTS, SIZE};
 use super::steps::{rounds, share, step};
-use super::{errors, quorums, saturation, storage, timeouts};
+use super::{errors, quorums, requests, saturation, storage, timeouts};
 
 /// How long the same nodes keep crashing.
 const ROUND_OF_CRASHES: Duration = Duration::from_secs(6);
@@ -56,12 +56,15 @@ pub enum Scenario {
     Timeouts,
     /// Reads, opens, accepts or connects of one node fail.
     Inputs,
+    /// Requests between roles, their connections or their names fail.
+    Requests,
 }
 
 /// The shares of a guided hunt's time, in the order of their first runs: those that are cheap and find much come first.
-pub(super) const SHARES: [(Scenario, u32); 14] = [
+pub(super) const SHARES: [(Scenario, u32); 15] = [
     (Scenario::Random, 16),
     (Scenario::Crashes, 12),
+    (Scenario::Requests, 20),
     (Scenario::Rotation, 14),
     (Scenario::Saturated, 8),
     (Scenario::Timeouts, 6),
@@ -107,6 +110,7 @@ impl fmt::Display for Scenario {
             Scenario::Saturated => "saturated",
             Scenario::Timeouts => "timeouts",
             Scenario::Inputs => "inputs",
+            Scenario::Requests => "requests",
         })
     }
 }
@@ -226,6 +230,7 @@ impl Scenario {
             Scenario::Tears => tears(faults, plan, dice),
             Scenario::Errors => errors::of_changes(faults, plan, dice),
             Scenario::Inputs => errors::of_inputs(faults, plan, dice),
+            Scenario::Requests => requests::schedule(faults, plan, dice),
             Scenario::Timeouts => timeouts::schedule(faults, plan, dice),
             Scenario::Saturated => saturation::preempt(faults, plan, dice),
             Scenario::Filled => storage::late_crashes(faults, plan, dice),

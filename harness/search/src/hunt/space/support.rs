@@ -9,7 +9,7 @@ use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
 use squall_campaign::internal::descriptions;
 use squall_campaign::{Refused, Registry};
 use squall_cluster::{Capability, Provider};
-use squall_engine::described::{OWN, client_nodes, roles};
+use squall_engine::described::{Group, OWN, OWN_FAULT, client_nodes, roles};
 use squall_engine::losses::{MayLose, PREFIX};
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
@@ -19,7 +19,7 @@ use super::catalog::{self, Catalog, Supported};
 use super::dice::{Choices, Dice, SPECIAL, plain};
 use super::faults::Faults;
 use super::fixed::{Fixed, Open};
-use super::request::{SIZE, Track};
+use super::request::{SIZE, SWEEP, Track};
 use super::scenario::{Load, SHARES, Scenario};
 use super::scope::{QUORUM, Scope, WHOLE};
 use super::workloads::{Candidate, Workloads};
@@ -180,20 +180,40 @@ impl Support {
         scope.into_iter().flat_map(|(faults, _)| faults).filter(is_drawn).map(|fault| fault.name).collect()
     }
 
+    pub fn may_sweep(&self, plan: &RunPlan, fault: &str) -> bool {
+        let mut supported = self.scopes.get(WHOLE).into_iter().flat_map(|(faults, _)| faults);
+        match fault.starts_with(OWN_FAULT) {
+            true => !self.leaves_out(fault, &plan.target),
+            false => supported.any(|it| it.name == fault && self.survives(it, &plan.target)),
+        }
+    }
+
     /// The kinds of run that the target with this `index` may have. Only a draw shows whether one is possible.
     pub fn tracks(&self, registry: &Registry, index: usize) -> Vec<Track> {
         let Ok(target) = registry.make_target(&self.target.name, &self.target.options) else {
             return Vec::new();
         };
         // Each role can have only about half of the scenarios.
-        let of_whole = SHARES.iter().map(|(_, share)| share).sum::<u32>() / 2;
+        let of_whole =
+            SHARES.iter().filter(|it| it.0 != Scenario::Requests).map(|(_, share)| share).sum::<u32>() / 2;
+        let has_sweep = roles(&*target).len() > 1
+            && self.has_fault("request-error")
+            && !target.supports(squall_engine::described::HEALTH)
+            || Group::all(&*target).iter().any(|group| !group.own_faults().is_empty());
         let mut tracks = Vec::new();
         for (scenario, share) in SHARES {
-            for scope in Scope::all(&*target)
-                .into_iter()
-                .filter(|it| it.has_scenarios() || scenario == Scenario::Random)
-            {
-                let weight = f64::from(scope.weight() * if scope.has_scenarios() { share } else { of_whole });
+            for scope in Scope::all(&*target).into_iter().filter(|it| match scenario {
+                Scenario::Requests => has_sweep && it.role.is_none(),
+                _ => it.has_scenarios() || scenario == Scenario::Random,
+            }) {
+                let weight = f64::from(
+                    scope.weight()
+                        * if scope.has_scenarios() || scenario == Scenario::Requests {
+                            share
+                        } else {
+                            of_whole
+                        },
+                );
                 for (is_brief, part) in [(true, SHARE_OF_BRIEF), (false, 1.0 - SHARE_OF_BRIEF)] {
                     tracks.push(Track {
                         target: index,
@@ -293,10 +313,14 @@ impl Support {
             && self.declared.patience.warm_up.is_none()
             && (has_rate && !first.is_idle || parts == [OWN] && dice.given::<String>(SIZE).is_some());
         let load = Load { checks_timeouts: first.checks_timeouts, has_transactions, has_rate, can_saturate };
-        if !dice.is_older() && !has_scenarios && !open.is_empty() {
+        let is_swept = open.has("faults")
+            && dice.given::<String>(SWEEP).is_some()
+            && dice.given::<String>(SIZE).is_some();
+        if !dice.is_older() && (!has_scenarios || is_swept) && !open.is_empty() {
             dice.chance(SPECIAL, 0.0);
         }
         let scenario = match (has_scenarios, open.has("faults")) {
+            _ if is_swept => Scenario::Requests.record(dice),
             (true, _) => Scenario::draw(&faults, scope.nodes(plan.nodes).len(), load, dice)?,
             (false, true) => Scenario::Random.record(dice),
             (false, false) => Scenario::Random,
@@ -329,11 +353,11 @@ impl Support {
             plan.lanes = if open.has("lanes") { plan.lanes } else { base.lanes };
         }
         let may_wait = parts == [PREFIX]
-            && scenario != Scenario::Saturated
+            && ![Scenario::Saturated, Scenario::Requests].contains(&scenario)
             && ["faults", "time_limit", "rate"].iter().all(|key| open.has(key));
         let is_calm = MayLose::of(&*target)
             .is_some_and(|may| may_wait && storage::crash_after_calm(may, &faults, &mut plan, dice));
-        if wishes.failpoints && !is_calm {
+        if wishes.failpoints && !is_calm && !is_swept {
             faults.sharpen(&mut plan, wishes.threads, dice);
             if !dice.is_older() {
                 storage::age(&mut plan, dice);

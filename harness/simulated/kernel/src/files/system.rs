@@ -2,7 +2,7 @@
 
 use super::{Answer, Time};
 use crate::arch::MACHINE;
-use crate::{EPOCH, Kernel, Program, address};
+use crate::{Kernel, Program, address};
 
 /// The kernel's release on every simulated host.
 pub const KERNEL_RELEASE: &str = "6.1.0";
@@ -41,8 +41,7 @@ impl Kernel {
 
     /// The running program's wall clock, for the time of a file. The program has not seen the clock by that.
     pub fn file_time(&self) -> Time {
-        let wall = self.walls.get(usize::from(self.processes[self.process()].host));
-        Time::of(wall.map_or(self.now + EPOCH, |wall| wall.at(self.now).max(0) as u64))
+        Time::of(self.unseen_wall(self.processes[self.process()].host))
     }
 
     /// Whether the running program is the simulation's first.

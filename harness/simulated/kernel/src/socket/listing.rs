@@ -41,7 +41,7 @@ impl Kernel {
                 Kind::Datagram => CLOSED,
                 _ => return None,
             };
-            let is_internet = matches!(file.family, Family::Four | Family::Six);
+            let is_internet = matches!(file.family, Family::Four | Family::Six) && !file.end.is_of_proxy;
             (is_internet && file.host == host && file.references > 0 && file.local.port != 0).then(|| {
                 ListedSocket {
                     tcp: u32::from(file.protocol) == TCP,

@@ -263,7 +263,7 @@ impl Kernel {
             option::RCVLOWAT => self.announce(file, crate::file::ready::IN),
             _ => {}
         }
-        Ok(())
+        self.outer_for(file, option).map_or(Ok(()), |outer| self.store_option(outer, option, value))
     }
 
     pub(super) fn get_option<P: Program>(

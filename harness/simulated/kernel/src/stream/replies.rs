@@ -160,6 +160,7 @@ impl Kernel {
             }
             if self.files[to].end.reply_rule != serial
                 && rule.covers(route)
+                && !squall_link::tls::is_handshake(&self.head(to, bytes))
                 && self.has_pattern(to, bytes, &rule)
                 && self.streams.link(link).happens(rule.per_million as u32)
             {
@@ -187,7 +188,7 @@ impl Kernel {
     }
 
     /// The beginning of the last `bytes` that were sent to the end `to`.
-    fn head(&mut self, to: usize, bytes: u64) -> Head {
+    pub(super) fn head(&mut self, to: usize, bytes: u64) -> Head {
         let (end, mut head) = (&mut self.files[to].end, [0; 96]);
         for (byte, at) in head.iter_mut().zip(end.sent - bytes..end.sent) {
             *byte = self.buffers.piece(end, at, 1)[0];

@@ -3,6 +3,7 @@
 //! A write goes straight into the peer's buffer, and a segment only names positions in that stream. A FIN takes one
 //! position. Both ends stay in the table until both are closed, so an end always has its peer.
 
+use super::Passage;
 use crate::end::{Cargo, SEGMENTS, Segment};
 use crate::file::Kind;
 use crate::file::ready::{ALL, IN, OUT};
@@ -24,6 +25,12 @@ impl Kernel {
 
     /// Sends a packet of the connection of `file` over a link. Returns its latency, or `None` if it is lost.
     pub(crate) fn carry(&mut self, link: Link, bytes: u64, file: usize) -> Option<u64> {
+        if self.files[file].end.passage != Passage::Open
+            || self.addresses.is_retired(self.files[file].remote.ip)
+        {
+            self.links.count_silenced(link);
+            return None;
+        }
         let at = Times { now: self.now, made: self.files[file].made };
         self.links.carry(link, bytes, at, self.streams.link(link))
     }
@@ -38,8 +45,10 @@ impl Kernel {
     pub(super) fn emit(&mut self, file: usize, segment: Segment) {
         let (link, to) = (self.link(file), self.peer(file));
         self.files[file].end.owed.note_sent(&segment);
-        if segment.cargo != Cargo::Reset && self.links.resets(link) {
-            return self.reject(file);
+        if segment.cargo != Cargo::Reset
+            && (self.links.resets(link) || self.files[file].end.passage == Passage::Reset)
+        {
+            return self.reject(file, 0);
         }
         let end = &self.files[to].end;
         let until = segment.end().min(end.sent);
@@ -58,9 +67,12 @@ impl Kernel {
         self.files[file].end.gone || self.files[file].kind == Kind::Orphan
     }
 
-    /// The network itself sends an end a reset.
-    pub(super) fn reject(&mut self, file: usize) {
-        self.arrange(file, Segment { cargo: Cargo::Rejection, at: self.now + ANSWER, ..Segment::NONE });
+    /// The network itself sends an end a reset, after a delay.
+    pub(super) fn reject(&mut self, file: usize, delay: u64) {
+        self.arrange(
+            file,
+            Segment { cargo: Cargo::Rejection, at: self.now + delay + ANSWER, ..Segment::NONE },
+        );
     }
 
     /// Schedules the arrival of a segment, never before those that left earlier.
@@ -166,8 +178,8 @@ impl Kernel {
     /// Acknowledges a segment that was sent at the time `stamp`.
     pub(super) fn acknowledge(&mut self, file: usize, cargo: Cargo, stamp: u64) {
         let (ack, to) = (Segment { stamp, ..self.bare(file, cargo) }, self.peer(file));
-        let end = &mut self.files[to].end;
-        if end.gone || end.embryonic || !self.links.is_clear(self.link(file)) {
+        let (end, is_open) = (&self.files[to].end, self.files[file].end.passage == Passage::Open);
+        if end.gone || end.embryonic || !is_open || !self.links.is_clear(self.link(file)) {
             return self.emit(file, ack);
         }
         // Nothing can happen to it on a link without a fault, so it costs neither an event nor a random number.

@@ -3,6 +3,8 @@
 //! The receiver keeps nothing that comes out of order, so after a loss everything from there on is sent again. While
 //! neither direction has a fault, a write leaves at once as one segment.
 
+use squall_link::tls;
+
 use crate::end::{Cargo, Segment};
 use crate::file::Kind;
 use crate::file::ready::OUT;
@@ -99,8 +101,9 @@ impl Kernel {
         if !self.is_deaf(to) && self.is_lost_reply(to, len as u64, self.link(file)) {
             // Until the reset arrives, further writes stay behind as after a timeout.
             self.files[file].end.sending.expiries = u8::MAX;
-            self.reject(file);
-            return self.reject(to);
+            let is_tls = tls::is_record(&self.head(to, len as u64));
+            self.reject(file, if is_tls { tls::GRACE } else { 0 });
+            return self.reject(to, 0);
         }
         self.push(file);
     }

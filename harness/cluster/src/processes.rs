@@ -1,0 +1,18 @@
+//! Faults on the single processes of a node. This is not part of the stable API.
+
+use crate::Error;
+
+/// `programs` are the process ids of the node's programs. Probes and test commands are not among their descendants.
+pub trait Processes: Send + Sync {
+    /// Kills one of the programs' descendants, which `choice` selects. False if they have none.
+    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<bool, Error>;
+
+    /// Lets the programs and their descendants open only `room` more descriptors than they have.
+    fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error>;
+
+    /// Whether a limited process is seen to have run out.
+    fn lacks_descriptors(&self) -> Result<bool, Error>;
+
+    /// Takes those limits away.
+    fn free_descriptors(&self, programs: &[u32]) -> Result<(), Error>;
+}

@@ -1,0 +1,110 @@
+//! Faults on the single processes of a node. The harness owns the nodes' user namespace, so it reaches them by their ids here.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use squall_cluster::Error;
+use squall_cluster::processes::Processes;
+
+use crate::usage::stat;
+
+/// For each limited process, its soft limit on descriptors now and before.
+#[derive(Debug, Default)]
+pub(crate) struct Shortage(Mutex<BTreeMap<i32, (u64, u64)>>);
+
+/// The numbers among the names in a folder of `/proc`. There are none if its process is gone.
+fn numbers(folder: &str) -> impl Iterator<Item = i32> + use<> {
+    std::fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .filter_map(|it| it.ok()?.file_name().to_str()?.parse().ok())
+}
+
+/// The programs, followed by their living descendants.
+fn family(programs: &[u32]) -> Vec<i32> {
+    let parent = |pid| match &stat(pid)[..] {
+        [state, parent, ..] if state != "Z" => Some((pid, parent.parse::<i32>().ok()?)),
+        _ => None,
+    };
+    // A clock's supervisor is squall's own.
+    let is_foreign = |pid: &i32| {
+        std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|it| !it.starts_with("squall-"))
+    };
+    let parents = Vec::from_iter(numbers("/proc").filter_map(parent));
+    let (mut all, mut at) =
+        (Vec::from_iter(programs.iter().map(|pid| *pid as i32).filter(|pid| *pid > 1)), 0);
+    while let Some(&next) = all.get(at) {
+        all.extend(
+            parents.iter().filter(|(_, parent)| *parent == next).map(|(pid, _)| *pid).filter(is_foreign),
+        );
+        at += 1;
+    }
+    all
+}
+
+/// Replaces the soft limit of a process, and returns it as it is now and as it was. `None` if the process is gone.
+fn change_limit(pid: i32, change: impl FnOnce(u64) -> u64) -> Result<Option<(u64, u64)>, Error> {
+    let mut old = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: writes one structure of ours.
+    let read = Errno::result(unsafe { libc::prlimit(pid, libc::RLIMIT_NOFILE, std::ptr::null(), &mut old) });
+    let new = libc::rlimit { rlim_cur: change(old.rlim_cur).min(old.rlim_max), ..old };
+    // SAFETY: reads one structure of ours.
+    match read.and_then(|_| {
+        Errno::result(unsafe { libc::prlimit(pid, libc::RLIMIT_NOFILE, &new, std::ptr::null_mut()) })
+    }) {
+        Ok(_) => Ok(Some((new.rlim_cur, old.rlim_cur))),
+        Err(Errno::ESRCH) => Ok(None),
+        Err(error) => Err(Error::io("limiting descriptors", error.into())),
+    }
+}
+
+fn open_below(pid: i32, limit: u64) -> u64 {
+    numbers(&format!("/proc/{pid}/fd")).filter(|it| (*it as u64) < limit).count() as u64
+}
+
+impl Shortage {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<i32, (u64, u64)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Processes for Shortage {
+    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<bool, Error> {
+        let children =
+            Vec::from_iter(family(programs).into_iter().filter(|pid| !programs.contains(&(*pid as u32))));
+        let child = children.get(choice as usize % children.len().max(1));
+        Ok(child.is_some_and(|pid| kill(Pid::from_raw(*pid), Signal::SIGKILL).is_ok()))
+    }
+
+    fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {
+        for pid in family(programs) {
+            // Below the number of open descriptors, `poll` would fail as it never does in a real shortage.
+            let open = open_below(pid, u64::MAX);
+            if open > 0
+                && let Some((now, before)) = change_limit(pid, |old| old.min(open + u64::from(room)))?
+            {
+                self.lock().entry(pid).or_insert((now, before)).0 = now;
+            }
+        }
+        Ok(())
+    }
+
+    fn lacks_descriptors(&self) -> Result<bool, Error> {
+        Ok(self.lock().iter().any(|(pid, (limit, _))| open_below(*pid, *limit) == *limit))
+    }
+
+    fn free_descriptors(&self, programs: &[u32]) -> Result<(), Error> {
+        let limited = std::mem::take(&mut *self.lock());
+        // Children inherit a limit, also those that are born during the first round.
+        for pid in [(); 2].into_iter().flat_map(|()| family(programs)) {
+            let mut candidates = limited.get(&pid).into_iter().chain(limited.values());
+            change_limit(pid, |own| {
+                candidates.find(|(now, _)| *now == own).map_or(own, |(_, before)| *before)
+            })?;
+        }
+        Ok(())
+    }
+}

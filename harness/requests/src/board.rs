@@ -1,0 +1,242 @@
+//! What the connections of a run share: the active rules, and the requests that they have seen.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use serde::{Deserialize, Serialize};
+use squall_cluster::Random;
+use tokio::sync::watch;
+
+use crate::request::Request;
+use crate::{Harm, Kind, Pick, Rule};
+
+/// The most kinds between two ends. Further requests count only by their verb, up to twice as many.
+const KINDS_MAX: usize = 60;
+
+/// Who has connected to whom. Nodes are given by their index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Ends {
+    /// `None` for the clients.
+    pub from: Option<usize>,
+    pub to: usize,
+    pub port: u16,
+}
+
+/// Why the requests of a connection are not seen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Opaque {
+    Encrypted,
+    Unknown,
+    Malformed,
+    /// A part of a known protocol.
+    Uses(&'static str),
+}
+
+impl fmt::Display for Opaque {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Opaque::Encrypted => {
+                f.write_str("use TLS; name the server's certificate and key under `tls` in its role")
+            }
+            Opaque::Unknown => f.write_str("are not HTTP, gRPC, Redis, PostgreSQL or MySQL"),
+            Opaque::Malformed => f.write_str("have a message that squall cannot decode"),
+            Opaque::Uses(what) => write!(f, "use {what}, which squall does not decode"),
+        }
+    }
+}
+
+/// The requests of one kind between two ends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seen {
+    #[serde(flatten)]
+    pub ends: Ends,
+    #[serde(flatten)]
+    pub kind: Kind,
+    pub count: u64,
+    /// Whether a healthy server may refuse them.
+    pub can_fail: bool,
+    /// Whether all of them have one.
+    pub has_idempotency_key: bool,
+    /// Whether any has used a connection that was kept open.
+    pub is_pooled: bool,
+    /// The faults that have affected any.
+    pub met: BTreeSet<String>,
+}
+
+/// What a run's nodes have asked of each other in its main phase. It is the data of a note.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Survey {
+    pub requests: Vec<Seen>,
+    /// Who has looked up the name of which node, and whether that was in the main phase.
+    pub lookups: Vec<(usize, usize, bool)>,
+}
+
+impl Survey {
+    pub const NOTE: &str = "requests";
+}
+
+/// What a rule has done.
+#[derive(Clone, Debug, Default)]
+pub struct Outcome {
+    pub matched: u64,
+    /// The affected requests, each with the error that it got, if any.
+    pub hits: BTreeMap<(Kind, String), u64>,
+    /// The kinds that its links have carried so far.
+    pub kinds: BTreeSet<Kind>,
+    /// The connections on its links that it could not look into.
+    pub opaque: Vec<(Ends, Opaque)>,
+}
+
+#[derive(Debug)]
+struct Active {
+    fault: &'static str,
+    rule: Rule,
+    random: Random,
+    outcome: Outcome,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    rules: BTreeMap<u32, Active>,
+    seen: BTreeMap<Ends, BTreeMap<Kind, Seen>>,
+    opaque: BTreeSet<(Ends, Opaque)>,
+    trouble: Option<(Ends, String)>,
+}
+
+#[derive(Debug, Default)]
+pub struct Board {
+    state: Mutex<State>,
+    healed: watch::Sender<bool>,
+}
+
+/// A request that a rule has selected.
+#[derive(Clone, Debug)]
+pub(crate) struct Hit {
+    pub harm: Harm,
+    pub kind: Kind,
+    rule: u32,
+    ends: Ends,
+    board: Arc<Board>,
+}
+
+impl Hit {
+    /// Counts it, now that its harm is done. `error` is what the request has got, or empty.
+    pub fn confirm(&self, error: impl fmt::Display) {
+        let State { rules, seen, .. } = &mut *self.board.lock();
+        let Some(active) = rules.get_mut(&self.rule) else { return };
+        *active.outcome.hits.entry((self.kind.clone(), error.to_string())).or_default() += 1;
+        if let Some(seen) = seen.get_mut(&self.ends).and_then(|kinds| kinds.get_mut(&self.kind)) {
+            seen.met.insert(active.fault.to_owned());
+        }
+    }
+}
+
+impl Board {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds the rule of the injection `id`.
+    pub fn add(&self, id: u32, fault: &'static str, rule: Rule) {
+        let random = Random::new(rule.seed);
+        self.lock().rules.insert(id, Active { fault, rule, random, outcome: Outcome::default() });
+    }
+
+    pub fn remove(&self, id: u32) -> Outcome {
+        let mut state = self.lock();
+        let Some(Active { rule, outcome, .. }) = state.rules.remove(&id) else { return Outcome::default() };
+        let covered = state.seen.iter().filter(|(ends, _)| rule.covers(**ends));
+        Outcome {
+            kinds: covered.flat_map(|(_, kinds)| kinds.keys().cloned()).collect(),
+            opaque: state.opaque.iter().copied().filter(|(ends, _)| rule.covers(*ends)).collect(),
+            ..outcome
+        }
+    }
+
+    /// Removes all rules, and lets everything that is delayed go on.
+    pub fn heal(&self) {
+        self.lock().rules.clear();
+        self.healed.send_replace(true);
+    }
+
+    pub(crate) fn is_healed(&self) -> bool {
+        *self.healed.borrow()
+    }
+
+    /// Waits until that time, or until the faults are healed.
+    pub(crate) async fn wait(self: Arc<Self>, until: std::time::Instant) {
+        let mut healed = self.healed.subscribe();
+        tokio::time::timeout_at(until.into(), healed.wait_for(|it| *it)).await.ok();
+    }
+
+    /// The requests since the last call.
+    pub fn take_seen(&self) -> Vec<Seen> {
+        std::mem::take(&mut self.lock().seen).into_values().flat_map(BTreeMap::into_values).collect()
+    }
+
+    /// The first connection that the proxy has broken without a fault, and why. Such a run has no verdict.
+    pub fn trouble(&self) -> Option<(Ends, String)> {
+        self.lock().trouble.clone()
+    }
+
+    pub(crate) fn note_trouble(&self, ends: Ends, why: String) {
+        self.lock().trouble.get_or_insert((ends, why));
+    }
+
+    pub(crate) fn note_opaque(&self, ends: Ends, why: Opaque) {
+        self.lock().opaque.insert((ends, why));
+    }
+
+    /// Counts a request, and gives it to the first rule that wants it.
+    pub(crate) fn select(self: &Arc<Self>, ends: Ends, request: &Request, is_pooled: bool) -> Option<Hit> {
+        let State { rules, seen, .. } = &mut *self.lock();
+        let kind = count(seen.entry(ends).or_default(), ends, request, is_pooled);
+        let mut matching =
+            rules.iter_mut().filter(|(_, it)| it.rule.covers(ends) && it.rule.matches(request));
+        matching.find_map(|(id, active)| {
+            active.outcome.matched += 1;
+            let is_picked = match active.rule.pick {
+                Pick::Share(share) => active.random.hits(share),
+                Pick::First(count) => active.outcome.matched <= count,
+                Pick::Nth(number) => active.outcome.matched == number,
+            };
+            is_picked.then(|| Hit {
+                harm: active.rule.harm.clone(),
+                kind: kind.clone(),
+                rule: *id,
+                ends,
+                board: self.clone(),
+            })
+        })
+    }
+}
+
+/// Returns the kind under which the request is counted.
+fn count<'a>(
+    kinds: &'a mut BTreeMap<Kind, Seen>,
+    ends: Ends,
+    request: &'a Request,
+    is_pooled: bool,
+) -> &'a Kind {
+    let mut kind = request.kind.clone();
+    if kinds.len() >= KINDS_MAX && !kinds.contains_key(&kind) {
+        kind.object.clear();
+        if kinds.len() >= 2 * KINDS_MAX && !kinds.contains_key(&kind) {
+            return &request.kind;
+        }
+    }
+    let seen = kinds.entry(kind).or_insert_with_key(|kind| Seen {
+        ends,
+        kind: kind.clone(),
+        count: 0,
+        can_fail: request.can_fail,
+        has_idempotency_key: true,
+        is_pooled,
+        met: BTreeSet::new(),
+    });
+    seen.count += 1;
+    seen.is_pooled |= is_pooled;
+    seen.has_idempotency_key &= request.has_idempotency_key;
+    &seen.kind
+}

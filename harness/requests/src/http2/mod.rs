@@ -1,0 +1,311 @@
+//! HTTP/2 and gRPC. A fault affects one stream, and the others of its connection go on.
+//!
+//! Headers are compressed against those before them. So from the first fault on, which drops or reorders some, all headers of
+//! the connection are sent as literals.
+
+pub(crate) mod frames;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Instant;
+
+use crate::board::Hit;
+use crate::errors::UNAVAILABLE;
+use crate::outbox::{CLIENT, Out, REPEATED_MAX, SERVER, slices};
+use crate::protocols::Decoded;
+use crate::request::{Request, is_idempotency_key};
+use crate::session::Context;
+use crate::{ErrorReply, Harm, Opaque, Protocol, When};
+use frames::{
+    DATA, END_STREAM, Frame, HEAD, HEADERS, Headers, PREFACE, PUSH_PROMISE, RST_STREAM, SETTINGS,
+    WINDOW_UPDATE, frame,
+};
+
+/// Reasons of `RST_STREAM`.
+const NO_ERROR: u32 = 0;
+const INTERNAL_ERROR: u32 = 2;
+const CANCEL: u32 = 8;
+/// The most streams with a fault that are remembered. Frames can arrive for one long after its end.
+const STREAMS_MAX: usize = 10_000;
+
+/// A stream that a fault has selected.
+#[derive(Default)]
+struct Stream {
+    /// What is still to be done to it.
+    hit: Option<Hit>,
+    /// Whether each side has ended it.
+    has_ended: [bool; 2],
+    /// Whether squall has ended it, so that its frames are dropped.
+    is_dead: bool,
+    /// Its request on a connection of its own, if it is to be repeated.
+    copy: Vec<u8>,
+}
+
+#[derive(Default)]
+pub(crate) struct Multiplexed {
+    has_preface: bool,
+    tables: [loona_hpack::Decoder<'static>; 2],
+    is_changed: bool,
+    newest: u32,
+    streams: BTreeMap<u32, Stream>,
+    /// The delayed frames for a side and a stream, each with its earliest time.
+    delayed: BTreeMap<(usize, u32), VecDeque<(Instant, Vec<u8>)>>,
+    /// The server's `SETTINGS` must be the client's first frame, so those of squall wait here for it.
+    early: Vec<u8>,
+    has_settings: bool,
+}
+
+/// Whether these first bytes of a side are of HTTP/2. A server need not wait for the client.
+pub(crate) fn begins(side: usize, bytes: &[u8]) -> bool {
+    match side {
+        CLIENT => bytes.starts_with(&PREFACE[..12]),
+        _ => matches!(bytes, [0, 0, len, SETTINGS, 0, 0, 0, 0, 0, ..] if len % 6 == 0),
+    }
+}
+
+/// Whether these first bytes from a server have the answer to a repeated request.
+pub(crate) fn has_answer(mut bytes: &[u8]) -> bool {
+    while let Some(first) = Frame::first(bytes) {
+        if first.ends_stream() || matches!(first.kind, DATA | RST_STREAM) {
+            return true;
+        }
+        bytes = &bytes[HEAD + first.payload.len()..];
+    }
+    false
+}
+
+fn request(headers: &Headers) -> Request {
+    let value =
+        |name: &[u8]| String::from_utf8_lossy(headers.iter().find(|it| it.0 == name).map_or(&[], |it| &it.1));
+    let protocol =
+        if value(b"content-type").starts_with("application/grpc") { Protocol::Grpc } else { Protocol::Http };
+    let has_idempotency_key = headers.iter().any(|it| is_idempotency_key(&it.0));
+    Request { has_idempotency_key, ..Request::of_route(protocol, &value(b":method"), &value(b":path")) }
+}
+
+/// The headers of an error, and which error that is.
+fn error_headers(
+    protocol: Protocol,
+    error: &ErrorReply,
+    has_acted: bool,
+    retry_after: Option<u64>,
+) -> (Headers, ErrorReply) {
+    let error = match error {
+        ErrorReply::Usual if protocol == Protocol::Grpc => ErrorReply::Grpc(UNAVAILABLE),
+        ErrorReply::Usual => ErrorReply::Status(error.status(has_acted)),
+        other => other.clone(),
+    };
+    let text = |text: &str| Some(text.to_owned());
+    let all = match error {
+        ErrorReply::Grpc(code) => vec![
+            (":status", text("200")),
+            ("content-type", text("application/grpc")),
+            ("grpc-status", Some(code.to_string())),
+            ("grpc-message", text("error injected by squall")),
+            ("grpc-retry-pushback-ms", retry_after.map(|seconds| format!("{seconds}000"))),
+        ],
+        _ => {
+            vec![(":status", Some(error.to_string())), ("retry-after", retry_after.map(|it| it.to_string()))]
+        }
+    };
+    (all.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect(), error)
+}
+
+impl Multiplexed {
+    pub fn is_changed(&self) -> bool {
+        self.is_changed
+    }
+
+    /// Handles a frame from a side, and returns its length.
+    pub fn step(&mut self, side: usize, bytes: &[u8], context: &mut Context) -> Decoded<usize> {
+        if side == CLIENT && !self.has_preface {
+            self.has_preface = bytes.starts_with(PREFACE);
+            if !self.has_preface {
+                return if PREFACE.starts_with(bytes) { Ok(None) } else { Err(Opaque::Unknown) };
+            }
+            context.out[SERVER].write(PREFACE);
+            return Ok(Some(PREFACE.len()));
+        }
+        let Some(first) = Frame::first(bytes) else { return Ok(None) };
+        let (mut len, mut literal) = (HEAD + first.payload.len(), None);
+        if first.kind == PUSH_PROMISE {
+            return Err(Opaque::Uses("server push"));
+        } else if first.kind == HEADERS {
+            let Some((block, all)) = first.block(bytes)? else { return Ok(None) };
+            let headers = self.tables[side].decode(&block).map_err(|_| Opaque::Malformed)?;
+            if side == CLIENT && first.stream > self.newest {
+                self.open(first, &headers, context);
+            }
+            (len, literal) =
+                (all, self.is_changed.then(|| frames::headers(first.stream, &headers, first.ends_stream())));
+        }
+        let bytes = literal.as_deref().unwrap_or(&bytes[..len]);
+        match self.streams.remove(&first.stream) {
+            Some(mut stream) => {
+                self.carry(&mut stream, side, first, bytes, context);
+                self.streams.insert(first.stream, stream);
+            }
+            None => context.out[1 - side].write(bytes),
+        }
+        if side == SERVER && !std::mem::replace(&mut self.has_settings, true) {
+            context.out[CLIENT].write(&std::mem::take(&mut self.early));
+        }
+        Ok(Some(len))
+    }
+
+    fn open(&mut self, first: Frame<'_>, headers: &Headers, context: &Context) {
+        self.newest = first.stream;
+        let Some(hit) = context.select(&request(headers)) else { return };
+        self.is_changed = true;
+        if self.streams.len() >= STREAMS_MAX {
+            self.streams.pop_first();
+        }
+        let copy = match hit.harm {
+            Harm::Repeat => {
+                [PREFACE, &frame(SETTINGS, 0, 0, &[]), &frames::headers(1, headers, first.ends_stream())]
+                    .concat()
+            }
+            _ => Vec::new(),
+        };
+        self.streams.insert(first.stream, Stream { hit: Some(hit), copy, ..Stream::default() });
+    }
+
+    /// Handles a frame of a selected stream. `bytes` are what the other side would get.
+    fn carry(
+        &mut self,
+        stream: &mut Stream,
+        side: usize,
+        this: Frame<'_>,
+        bytes: &[u8],
+        context: &mut Context,
+    ) {
+        stream.has_ended[side] |= this.ends_stream();
+        let content = this.content().filter(|_| this.kind == DATA).unwrap_or_default();
+        let is_due = |hit: &mut Hit| match (&hit.harm, side) {
+            _ if !matches!(this.kind, DATA | HEADERS) => false,
+            (Harm::Error { has_acted, .. }, CLIENT) => !has_acted,
+            // Streams must begin in order, so only a body can wait. Without one, the reply does.
+            (Harm::Delay(When::Before, _), CLIENT) => this.kind == DATA,
+            (_, CLIENT) => false,
+            (Harm::Delay(When::Before | When::After, _), _) => true,
+            // A server of gRPC may send its headers before it acts.
+            _ => this.ends_stream() || !content.is_empty(),
+        };
+        let mut passed = 0;
+        if let Some(hit) = stream.hit.take_if(is_due) {
+            passed = self.harm(hit, stream, (side, this), bytes, context);
+        } else {
+            let harm = stream.hit.as_ref().map(|hit| &hit.harm);
+            let is_replaced =
+                side == SERVER && this.kind <= HEADERS && matches!(harm, Some(Harm::Error { .. }));
+            if side == CLIENT && this.kind == DATA && matches!(harm, Some(Harm::Repeat)) {
+                stream.copy.extend(frame(DATA, this.ends_stream().into(), 1, content));
+                stream.hit.take_if(|_| stream.copy.len() > REPEATED_MAX);
+            }
+            if !stream.is_dead && !is_replaced {
+                return self.send(1 - side, this.stream, bytes, context);
+            }
+        }
+        // The receiver gives back the connection's window only for what it has got.
+        if let (DATA, dropped @ 1..) = (this.kind, (this.payload.len() - passed) as u32) {
+            self.send(side, 0, &frame(WINDOW_UPDATE, 0, 0, &dropped.to_be_bytes()), context);
+        }
+    }
+
+    /// Applies a fault at a frame from a side. Returns how much of its payload the other side gets.
+    fn harm(
+        &mut self,
+        hit: Hit,
+        stream: &mut Stream,
+        (side, this): (usize, Frame<'_>),
+        bytes: &[u8],
+        context: &mut Context,
+    ) -> usize {
+        let (id, content) = (this.stream, this.content().filter(|_| this.kind == DATA).unwrap_or_default());
+        let passed = match &hit.harm {
+            Harm::Error { error: ErrorReply::Reset, .. } => {
+                context.hang_up(Out::Reset);
+                hit.confirm(ErrorReply::Reset);
+                return this.payload.len();
+            }
+            Harm::Error { error, has_acted, retry_after } => {
+                let (headers, error) = error_headers(hit.kind.protocol, error, *has_acted, *retry_after);
+                self.send(CLIENT, id, &frames::headers(id, &headers, true), context);
+                self.kill(
+                    stream,
+                    id,
+                    [(!stream.has_ended[CLIENT]).then_some(NO_ERROR), has_acted.then_some(CANCEL)],
+                    context,
+                );
+                hit.confirm(error);
+                return 0;
+            }
+            Harm::Repeat => {
+                if stream.has_ended[CLIENT] && context.has_faults() {
+                    context.out[CLIENT].push(Out::Repeat(std::mem::take(&mut stream.copy), hit));
+                }
+                self.send(CLIENT, id, bytes, context);
+                return this.payload.len();
+            }
+            Harm::Cut => {
+                if content.len() > 1 {
+                    self.send(CLIENT, id, &frame(DATA, 0, id, &content[..content.len() / 2]), context);
+                }
+                self.kill(stream, id, [Some(INTERNAL_ERROR), Some(CANCEL)], context);
+                content.len() / 2
+            }
+            Harm::Delay(When::Body, delay) if !content.is_empty() => {
+                let parts = slices(content, *delay).map(|(due, part)| (due, frame(DATA, 0, id, part)));
+                let end = this.ends_stream().then(|| (Instant::now(), frame(DATA, END_STREAM, id, &[])));
+                self.delayed.insert((CLIENT, id), parts.chain(end).collect());
+                content.len()
+            }
+            Harm::Delay(_, delay) => {
+                self.delayed.insert((1 - side, id), [(Instant::now() + *delay, bytes.to_vec())].into());
+                this.payload.len()
+            }
+        };
+        hit.confirm("");
+        passed
+    }
+
+    /// Ends a stream, and tells each side that has a reason here.
+    fn kill(&mut self, stream: &mut Stream, id: u32, mut reasons: [Option<u32>; 2], context: &mut Context) {
+        stream.is_dead = true;
+        reasons[SERVER].take_if(|_| stream.has_ended == [true; 2]);
+        for (side, reason) in reasons.into_iter().enumerate().filter_map(|(side, it)| Some((side, it?))) {
+            self.send(side, id, &frame(RST_STREAM, 0, id, &reason.to_be_bytes()), context);
+        }
+    }
+
+    /// Sends frames of a stream to a side, after those that are delayed.
+    fn send(&mut self, to: usize, stream: u32, bytes: &[u8], context: &mut Context) {
+        match self.delayed.get_mut(&(to, stream)) {
+            Some(queue) => queue.push_back((Instant::now(), bytes.to_vec())),
+            None if to == CLIENT && !self.has_settings => self.early.extend_from_slice(bytes),
+            None => context.out[to].write(bytes),
+        }
+    }
+
+    /// The time of the next delayed frame.
+    pub fn due(&self) -> Option<Instant> {
+        self.delayed.values().filter_map(|queue| Some(queue.front()?.0)).min()
+    }
+
+    /// Sends the frames that are delayed up to this time.
+    pub fn release(&mut self, until: Instant, context: &mut Context) {
+        self.delayed.retain(|(to, _), queue| {
+            let count = queue.iter().take_while(|(due, _)| *due <= until).count();
+            queue.drain(..count).for_each(|(_, bytes)| context.out[*to].write(&bytes));
+            !queue.is_empty()
+        });
+    }
+
+    /// Hands all delayed frames for a side to its outbox, because the end of the connection follows them.
+    pub fn flush(&mut self, to: usize, context: &mut Context) {
+        let own = self.delayed.range_mut((to, 0)..=(to, u32::MAX)).filter(|_| !context.is_over);
+        for (due, bytes) in own.flat_map(|(_, queue)| queue.drain(..)) {
+            context.out[to].push(Out::Wait(due));
+            context.out[to].write(&bytes);
+        }
+    }
+}

@@ -1,0 +1,220 @@
+//! Sees through TLS: squall shows the client the server's own certificate, and the server that of the client.
+//!
+//! It verifies neither, because the programs do. It makes sure that each is shown what the other has presented.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{ResolvesClientCert, Resumption};
+use rustls::crypto::ring;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::Acceptor;
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    ClientConfig, DigitallySignedStruct, DistinguishedName, Error, InconsistentKeys, ServerConfig,
+    SignatureScheme,
+};
+use tokio::net::TcpStream;
+use tokio_rustls::{LazyConfigAcceptor, TlsConnector, client, server};
+
+/// A certificate and its key, as PEM. They are read for each connection, because a set-up may make them or a program renew them.
+#[derive(Clone, Debug)]
+pub struct KeyFiles {
+    pub certificate: PathBuf,
+    pub key: PathBuf,
+}
+
+pub(crate) enum Failure {
+    /// One of the programs has ended the handshake.
+    Ended,
+    /// The programs may have got on without squall.
+    Ours(String),
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Failure {
+        use rustls::AlertDescription::{HandshakeFailure, InsufficientSecurity, ProtocolVersion};
+        match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+            Some(
+                Error::PeerIncompatible(_)
+                | Error::AlertReceived(HandshakeFailure | InsufficientSecurity | ProtocolVersion),
+            ) => Failure::Ours(format!(
+                "the handshake failed ({error}); allow TLS 1.2 or 1.3 with ECDHE, or remove `tls`"
+            )),
+            _ => Failure::Ended,
+        }
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        Failure::Ours(error.to_string())
+    }
+}
+
+#[allow(deprecated, reason = "it lacks post-quantum algorithms, which a test's traffic does not need")]
+fn provider() -> rustls::crypto::CryptoProvider {
+    ring::default_provider()
+}
+
+impl KeyFiles {
+    fn load(&self) -> Result<CertifiedKey, Failure> {
+        let (certificate, key) = (self.certificate.display(), self.key.display());
+        // The parser's error may quote a line of the key.
+        let missing = |what: &str| Failure::Ours(format!("there is no {what}; correct `tls`"));
+        let chain =
+            CertificateDer::pem_file_iter(&self.certificate).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let chain = chain
+            .ok()
+            .filter(|it| !it.is_empty())
+            .ok_or_else(|| missing(&format!("certificate as PEM in {certificate}")))?;
+        let signer = PrivateKeyDer::from_pem_file(&self.key)
+            .ok()
+            .and_then(|it| ring::sign::any_supported_type(&it).ok());
+        let kinds = "RSA of 2,048 to 4,096 bits, P-256, P-384 or Ed25519";
+        let signer = signer.ok_or_else(|| missing(&format!("unencrypted key ({kinds}) as PEM in {key}")))?;
+        let loaded = CertifiedKey::new(chain, signer);
+        match loaded.keys_match() {
+            Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
+                Err(missing(&format!("key for {certificate} in {key}")))
+            }
+            _ => Ok(loaded),
+        }
+    }
+}
+
+/// How to connect to the server as its client does.
+#[derive(Clone)]
+pub(crate) struct Connector(TlsConnector, ServerName<'static>);
+
+impl Connector {
+    pub async fn connect(&self, server: TcpStream) -> io::Result<client::TlsStream<TcpStream>> {
+        self.0.connect(self.1.clone(), server).await
+    }
+}
+
+/// Makes both handshakes. The server's comes first, because it chooses the protocol and whether the client needs a certificate.
+pub(crate) async fn intercept(
+    (client, of_client): (TcpStream, Option<&KeyFiles>),
+    (server, of_server): (TcpStream, &KeyFiles),
+) -> Result<(server::TlsStream<TcpStream>, client::TlsStream<TcpStream>, Connector), Failure> {
+    let (mut identity, provider) = (of_server.load()?, Arc::new(provider()));
+    let caller = Arc::new(Caller {
+        identity: of_client.map(KeyFiles::load).transpose()?.map(Arc::new),
+        is_asked: false.into(),
+    });
+    let start = LazyConfigAcceptor::new(Acceptor::default(), client).await?;
+    let hello = start.client_hello();
+    let builder =
+        ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
+    let mut config = builder
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(Trusting))
+        .with_client_cert_resolver(caller.clone());
+    config.alpn_protocols = hello.alpn().into_iter().flatten().map(<[u8]>::to_vec).collect();
+    config.resumption = Resumption::disabled();
+    let name = hello.server_name().and_then(|name| ServerName::try_from(name.to_owned()).ok());
+    // No name is sent for an address.
+    let connector = Connector(Arc::new(config).into(), name.unwrap_or(std::net::Ipv4Addr::LOCALHOST.into()));
+    let server = connector.connect(server).await?;
+    let chain = server.get_ref().1.peer_certificates().unwrap_or_default();
+    if chain.first() != identity.cert.first() {
+        let file = of_server.certificate.display();
+        return Err(Failure::Ours(format!(
+            "the server presents another certificate than {file}; correct `tls`"
+        )));
+    }
+    identity.cert = chain.to_vec();
+    let is_asked = caller.is_asked.load(Ordering::Relaxed);
+    let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+    let builder = if is_asked {
+        builder.with_client_cert_verifier(Arc::new(Trusting))
+    } else {
+        builder.with_no_client_auth()
+    };
+    let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
+    config.alpn_protocols.extend(server.get_ref().1.alpn_protocol().map(<[u8]>::to_vec));
+    config.send_tls13_tickets = 0;
+    let client = start.into_stream(Arc::new(config)).await?;
+    let presented = client.get_ref().1.peer_certificates().and_then(<[_]>::first);
+    if is_asked && presented != caller.identity.as_ref().and_then(|it| it.cert.first()) {
+        let cure = "make `tls` of the caller's role name the certificate that it presents, or remove `tls` from the server's";
+        return Err(Failure::Ours(format!("the server asks for a client certificate; {cure}")));
+    }
+    Ok((client, server, connector))
+}
+
+/// The client's certificate, and whether the server has asked for it.
+#[derive(Debug)]
+struct Caller {
+    identity: Option<Arc<CertifiedKey>>,
+    is_asked: AtomicBool,
+}
+
+impl ResolvesClientCert for Caller {
+    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        self.is_asked.store(true, Ordering::Relaxed);
+        self.identity.clone()
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
+}
+
+#[derive(Debug)]
+struct Trusting;
+
+/// The methods that both kinds of verifier have.
+macro_rules! trust_signatures {
+    ($($method:ident),*) => {
+        $(fn $method(&self, _: &[u8], _: &CertificateDer<'_>, _: &DigitallySignedStruct) -> Result<HandshakeSignatureValid, Error> {
+            Ok(HandshakeSignatureValid::assertion())
+        })*
+
+        fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+            provider().signature_verification_algorithms.supported_schemes()
+        }
+    };
+}
+
+impl ServerCertVerifier for Trusting {
+    trust_signatures!(verify_tls12_signature, verify_tls13_signature);
+
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+}
+
+impl ClientCertVerifier for Trusting {
+    trust_signatures!(verify_tls12_signature, verify_tls13_signature);
+
+    fn client_auth_mandatory(&self) -> bool {
+        false
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &[]
+    }
+
+    fn verify_client_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        Ok(ClientCertVerified::assertion())
+    }
+}

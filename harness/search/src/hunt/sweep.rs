@@ -1,0 +1,136 @@
+//! The sweep of what roles ask of each other: each kind of request, each pool and each name fails once in each way.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+use squall_engine::protocol::merged;
+use squall_requests::{Protocol, Seen, Survey};
+
+use super::layout::Layout;
+use super::space::Batch;
+
+/// The most trials, and the most in one run.
+const TRIALS_MAX: usize = 2000;
+const BATCH_MAX: usize = 6;
+/// A failing run counts as so many tries, so that a finding does not starve the others.
+const FAILURE: u32 = 4;
+
+/// One way to fail, aimed at one thing.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Trial {
+    fault: String,
+    way: Json,
+    aim: Json,
+}
+
+impl Trial {
+    fn is_in(&self, batch: &Batch) -> bool {
+        self.fault == batch.fault && batch.each.contains(&merged(&self.way, &self.aim))
+    }
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Sweep {
+    surveys: u32,
+    /// Each with the number of runs that have had it.
+    trials: Vec<(Trial, u32)>,
+}
+
+/// The ways in which the server or a usual proxy can fail these requests.
+pub(super) fn ways(seen: &Seen) -> impl Iterator<Item = (&'static str, Json)> + use<> {
+    let (has_routes, is_http) = (seen.kind.protocol.has_routes(), seen.kind.protocol == Protocol::Http);
+    let all = [
+        ("request-error", json!({}), seen.can_fail),
+        ("request-error", json!({ "when": "after" }), seen.can_fail),
+        ("cut-reply", json!({}), has_routes),
+        ("slow-request", json!({ "when": "after" }), seen.can_fail),
+        ("request-error", json!({ "error": 429 }), is_http),
+        // Without a key, the caller has not said that a repetition is safe.
+        ("repeat-request", json!({}), seen.has_idempotency_key),
+        ("slow-request", json!({ "when": "before" }), seen.can_fail),
+        ("slow-request", json!({ "when": "body" }), has_routes),
+    ];
+    all.into_iter().filter(|(.., applies)| *applies).map(|(fault, way, _)| (fault, way))
+}
+
+impl Sweep {
+    /// Learns from a run that has looked at requests.
+    pub fn add(&mut self, layout: &Layout, survey: &Survey) {
+        self.surveys += 1;
+        let mut add = |fault: &str, way: Json, aim: Json| {
+            let trial = Trial { fault: fault.to_owned(), way, aim };
+            if layout.swept.contains(fault)
+                && self.trials.len() < TRIALS_MAX
+                && self.trials.iter().all(|it| it.0 != trial)
+            {
+                self.trials.push((trial, 0));
+            }
+        };
+        for seen @ Seen { ends, kind, .. } in &survey.requests {
+            let Some([from, to]) =
+                layout.caller_and_server(ends.from, ends.to).map(|it| it.map(|part| &part.scope))
+            else {
+                continue;
+            };
+            let which = match (kind.protocol.has_routes(), kind.object.starts_with('/')) {
+                (true, true) => json!({ "method": kind.verb, "route": kind.object }),
+                (true, false) => json!({ "method": kind.verb }),
+                (false, _) => json!({ "command": kind.to_string() }),
+            };
+            let aim = merged(&json!({ "from": from, "to": to, "port": ends.port }), &which);
+            // A request that was seen once, as after a restart, would mostly be missed.
+            ways(seen).filter(|_| seen.count > 1).for_each(|(fault, way)| add(fault, way, aim.clone()));
+            if seen.is_pooled {
+                add("half-open", json!({ "between": [from, to], "port": ends.port }), json!({}));
+            }
+        }
+        for &(by, of, is_repeated) in &survey.lookups {
+            let Some([from, to]) = layout.caller_and_server(Some(by), of) else { continue };
+            add("new-address", json!({ "on": to.scope }), json!({}));
+            if is_repeated {
+                add("dns", json!({}), json!({ "from": from.scope, "to": to.scope }));
+            }
+        }
+        layout.own_faults.iter().for_each(|fault| add(fault, json!({}), json!({})));
+    }
+
+    /// Whether runs have looked, and found nothing to aim at.
+    pub fn is_pointless(&self) -> bool {
+        self.surveys > 0 && self.trials.is_empty()
+    }
+
+    pub fn has_untried(&self) -> bool {
+        self.trials.iter().any(|(_, tries)| *tries == 0)
+    }
+
+    /// The trials of the next run: some of those that were tried least, of the fault that was tried least.
+    pub fn next(&self) -> Option<Batch> {
+        let mut by_fault = BTreeMap::<&str, (u32, u32)>::new();
+        for (trial, tries) in &self.trials {
+            let (sum, count) = by_fault.entry(&trial.fault).or_default();
+            (*sum, *count) = (*sum + tries, *count + 1);
+        }
+        let progress = |fault: &str| 100 * by_fault[fault].0 / by_fault[fault].1;
+        let (first, round) =
+            self.trials.iter().min_by_key(|(trial, tries)| (*tries, progress(&trial.fault)))?;
+        let alike = self
+            .trials
+            .iter()
+            .filter(|(it, tries)| (&it.fault, &it.way, tries) == (&first.fault, &first.way, round));
+        let each = alike.take(BATCH_MAX).map(|(it, _)| merged(&it.way, &it.aim)).collect();
+        Some(Batch { fault: first.fault.clone(), each, round: *round })
+    }
+
+    /// Removes the next batch, and returns whether there was one.
+    pub fn skip(&mut self) -> bool {
+        self.next().map(|batch| self.trials.retain(|(it, _)| !it.is_in(&batch))).is_some()
+    }
+
+    /// A run with this batch begins, or has failed.
+    pub fn count(&mut self, batch: &Batch, has_failed: bool) {
+        let own = self.trials.iter_mut().filter(|(it, _)| it.is_in(batch));
+        own.for_each(|(_, tries)| *tries += if has_failed { FAILURE } else { 1 });
+    }
+}

@@ -1,0 +1,113 @@
+//! The faults `oom-kill` and `descriptors`, which affect the processes of a program.
+
+use crate::address::NODES;
+use crate::{Call, Kernel, Life, PROCESSES, Program, errno, numbers as nr, signal};
+
+/// How long a call takes that fails for lack of a descriptor. Many servers repeat `accept` without a pause.
+const REFUSAL: u64 = 500_000;
+
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+struct Limit {
+    /// The id of its process, or 0.
+    id: u32,
+    room: u32,
+    /// The lowest descriptor that is refused. 0 until the process has made a call, because only then can Linux be asked.
+    ceiling: i64,
+}
+
+/// The limits on descriptors. All zero has none.
+#[repr(C)]
+#[derive(Debug)]
+pub(crate) struct Shortage {
+    /// A bit for each node that has any.
+    pub nodes: u64,
+    limits: [Limit; PROCESSES],
+    refused: [i64; NODES],
+}
+
+impl Shortage {
+    pub const NONE: Shortage =
+        Shortage { nodes: 0, limits: [Limit { id: 0, room: 0, ceiling: 0 }; PROCESSES], refused: [0; NODES] };
+}
+
+impl Kernel {
+    /// Whether a process is alive, and is `root` or one of its descendants.
+    fn is_below(&self, process: usize, root: usize) -> bool {
+        let parent = |it: &usize| Some(usize::from(self.processes[*it].parent)).filter(|parent| *parent != 0);
+        self.processes[process].life == Life::Alive
+            && core::iter::successors(Some(process), parent).take(PROCESSES).any(|it| it == root)
+    }
+
+    /// Answers [`crate::own::KILL_CHILD`].
+    pub(crate) fn kill_child<P: Program>(&mut self, id: u32, choice: u64, program: &mut P) -> i64 {
+        let Some(root) = self.process_of(id) else { return 0 };
+        let mut children = self.places().filter(|it| *it != root && self.is_below(*it, root));
+        let Some(child) = children.nth(choice as usize % children.clone().count().max(1)) else { return 0 };
+        self.kill(child, signal::KILL.into(), None, program);
+        1
+    }
+
+    /// Answers [`crate::own::LIMIT_DESCRIPTORS`].
+    pub(crate) fn limit_descriptors(&mut self, id: u32, room: u32) -> i64 {
+        let Some(root) = self.process_of(id) else { return 0 };
+        if usize::from(self.processes[root].host) >= NODES {
+            return errno::EINVAL;
+        }
+        self.shortage.nodes |= 1 << self.processes[root].host;
+        for process in self.places() {
+            if self.is_below(process, root) {
+                self.shortage.limits[process] = Limit { id: self.processes[process].id, room, ceiling: 0 };
+            }
+        }
+        0
+    }
+
+    /// Answers [`crate::own::LACKED_DESCRIPTORS`].
+    pub(crate) fn lacked_descriptors(&mut self, node: u8, ends: bool) -> i64 {
+        if !ends {
+            return self.shortage.refused[usize::from(node)];
+        }
+        self.shortage.nodes &= !(1 << node);
+        self.places()
+            .filter(|it| self.processes[*it].host == node)
+            .for_each(|it| self.shortage.limits[it].id = 0);
+        core::mem::take(&mut self.shortage.refused[usize::from(node)])
+    }
+
+    /// Whether this call would give the running process a descriptor beyond its limit.
+    pub(crate) fn lacks_descriptor<P: Program>(&mut self, call: &Call, program: &mut P) -> bool {
+        let opens = matches!(
+            call.number,
+            nr::OPEN
+                | nr::OPENAT
+                | nr::CREAT
+                | nr::SOCKET
+                | nr::SOCKETPAIR
+                | nr::ACCEPT
+                | nr::ACCEPT4
+                | nr::PIPE
+                | nr::PIPE2
+                | nr::DUP
+                | nr::EVENTFD2
+                | nr::EPOLL_CREATE1
+                | nr::TIMERFD_CREATE
+        );
+        let place = self.process();
+        let (limit, process) = (&mut self.shortage.limits[place], &self.processes[place]);
+        if limit.id != process.id || limit.ceiling != 0 && !opens {
+            return false;
+        }
+        let free = program.descriptor(true);
+        program.native(&Call { number: nr::CLOSE, args: [free as u64, 0, 0, 0, 0, 0] });
+        if limit.ceiling == 0 {
+            limit.ceiling = (free + i64::from(limit.room)).max(1);
+        }
+        let is_refused = opens && free >= limit.ceiling;
+        if is_refused {
+            self.shortage.refused[usize::from(process.host)] += 1;
+            self.now += REFUSAL;
+        }
+        is_refused
+    }
+}

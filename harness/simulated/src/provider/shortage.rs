@@ -1,0 +1,32 @@
+//! Faults on the single processes of a simulated node.
+
+use squall_cluster::processes::Processes;
+use squall_cluster::{Error, Node};
+use squall_kernel::own;
+
+use super::node::SimulatedNode;
+use crate::within;
+
+fn ask(number: u64, first: u64, second: u64) -> Result<u64, Error> {
+    within::plain(number, [first, second, 0, 0]).map_err(|e| Error::io("reaching a simulated process", e))
+}
+
+impl Processes for SimulatedNode {
+    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<bool, Error> {
+        programs
+            .iter()
+            .try_fold(false, |done, id| Ok(done || ask(own::KILL_CHILD, (*id).into(), choice)? == 1))
+    }
+
+    fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {
+        programs.iter().try_for_each(|id| ask(own::LIMIT_DESCRIPTORS, (*id).into(), room.into()).map(drop))
+    }
+
+    fn lacks_descriptors(&self) -> Result<bool, Error> {
+        Ok(ask(own::LACKED_DESCRIPTORS, self.index() as u64, 0)? > 0)
+    }
+
+    fn free_descriptors(&self, _: &[u32]) -> Result<(), Error> {
+        ask(own::LACKED_DESCRIPTORS, self.index() as u64, 1).map(drop)
+    }
+}

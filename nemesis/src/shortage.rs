@@ -1,0 +1,184 @@
+//! A node runs out of memory or of descriptors. Its programs may exit then, and are started again.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json};
+use squall_cluster::ProgramState;
+use squall_cluster::processes::Processes;
+use squall_engine::losses::MayLose;
+use squall_engine::protocol::{Evidence, Fault, Injected, Target};
+use squall_engine::seed::Rng;
+use squall_engine::{Deployment, Error, Injection};
+
+use crate::background::{Background, sleep};
+use crate::held::held;
+use crate::restarts::counts;
+use crate::validate::Validate;
+use crate::victims::{Victims, aimed, counted, draw, field, names, resolve};
+
+/// How often the tables of descriptors are looked at.
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct OomKill {
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+}
+
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Descriptors {
+    /// Descriptors that each process may open beyond those that it has.
+    room: u32,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+}
+
+impl Default for OomKill {
+    fn default() -> Self {
+        OomKill { targets: vec![Victims::One] }
+    }
+}
+
+impl Default for Descriptors {
+    fn default() -> Self {
+        Descriptors { room: 0, targets: vec![Victims::One] }
+    }
+}
+
+impl Validate for OomKill {
+    fn validate(&self) -> Result<(), Error> {
+        aimed(&self.targets, self.name())
+    }
+}
+
+impl Validate for Descriptors {
+    fn validate(&self) -> Result<(), Error> {
+        aimed(&self.targets, self.name())
+    }
+}
+
+fn processes(deployment: &Deployment, node: usize) -> Result<&dyn Processes, Error> {
+    let none =
+        || Error::Config("this provider does not see single processes; use `local` or `simulated`".into());
+    deployment.nodes[node].processes().ok_or_else(none)
+}
+
+/// The process ids of a node's running programs.
+fn programs(deployment: &Deployment, node: usize) -> Vec<u32> {
+    let states =
+        deployment.programs(node).into_iter().map(|program| deployment.nodes[node].state(&program.name));
+    states
+        .filter_map(|state| if let ProgramState::Running { pid } = state { Some(pid) } else { None })
+        .collect()
+}
+
+/// Ends the node's excuse. If a program has exited, restarts the node as a service manager would, without leftover children.
+async fn release(on: &Injection, node: usize) -> Result<(), Error> {
+    let deployment = &on.deployment;
+    deployment.excuses.end(on.id, node);
+    if deployment.is_free(node) && deployment.running(node) < deployment.programs(node).len() {
+        deployment.hold_down(on.id, node).await?;
+    }
+    deployment.let_up(on.id, node).await.map(drop)
+}
+
+#[async_trait]
+impl Fault for OomKill {
+    fn name(&self) -> &str {
+        "oom-kill"
+    }
+
+    fn seen_by(&self) -> &'static str {
+        "the kernel"
+    }
+
+    fn fits(&self, target: &dyn Target) -> Result<(), Error> {
+        let why =
+            "`may_lose` counts only the kills of whole programs, so `oom-kill` cannot be judged; use `kill`";
+        MayLose::of(target).filter(|may| may.by_kill).map_or(Ok(()), |_| Err(Error::Config(why.into())))
+    }
+
+    fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
+        let mut drawn = draw(rng, nodes, &self.targets);
+        drawn.insert("process".into(), rng.below(1000).into());
+        drawn
+    }
+
+    async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
+        let (deployment, choice): (_, u64) = (&on.deployment, field(plan, "process")?);
+        let (nodes, mut children, mut ended) = (resolve(plan, deployment)?, 0, 0);
+        for &node in &nodes {
+            let mut programs = programs(deployment, node);
+            let first = choice as usize % programs.len().max(1);
+            programs.rotate_left(first);
+            deployment.excuses.begin_for_sockets(on.id, node);
+            if processes(deployment, node)?.kill_child(&programs, choice)? {
+                children += 1;
+            } else {
+                ended += deployment.hold_down(on.id, node).await?.saturating_sub(deployment.running(node));
+            }
+        }
+        let description = format!("killed a process on {} for lack of memory", names(deployment, &nodes));
+        Ok(held(nodes, description, move |nodes, on| async move {
+            for node in nodes {
+                release(&on, node).await?;
+            }
+            Ok(Evidence {
+                effective: children + ended > 0,
+                description: format!(
+                    "killed {} of programs, and {} without any",
+                    counted(children, "descendant"),
+                    counted(ended, "program")
+                ),
+                measured: counts([("children_killed", children), ("programs_ended", ended)]),
+            })
+        }))
+    }
+}
+
+#[async_trait]
+impl Fault for Descriptors {
+    fn name(&self) -> &str {
+        "descriptors"
+    }
+
+    fn seen_by(&self) -> &'static str {
+        "the kernel"
+    }
+
+    fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
+        draw(rng, nodes, &self.targets)
+    }
+
+    async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
+        let (on, nodes) = (on.clone(), resolve(plan, &on.deployment)?);
+        for &node in &nodes {
+            on.deployment.excuses.begin_for_sockets(on.id, node);
+            processes(&on.deployment, node)?.limit_descriptors(&programs(&on.deployment, node), self.room)?;
+        }
+        let description =
+            format!("left the processes on {} {} free descriptors", names(&on.deployment, &nodes), self.room);
+        Ok(Background::start(nodes.clone(), description, move |stop| async move {
+            let (deployment, mut short, mut goes_on) = (&on.deployment, vec![false; nodes.len()], true);
+            while goes_on && short.contains(&false) {
+                goes_on = sleep(&stop, LOOK_EVERY).await;
+                for (&node, is_short) in nodes.iter().zip(&mut short) {
+                    *is_short |= processes(deployment, node)?.lacks_descriptors()?;
+                }
+            }
+            stop.stopped().await;
+            for node in nodes {
+                processes(deployment, node)?.free_descriptors(&programs(deployment, node))?;
+                release(&on, node).await?;
+            }
+            let short = short.into_iter().filter(|is_short| *is_short).count();
+            let description = format!("{} ran out of descriptors", counted(short, "node"));
+            Ok(Evidence { effective: short > 0, description, measured: counts([("nodes_exhausted", short)]) })
+        }))
+    }
+}

@@ -10,14 +10,14 @@ use serde_json::{Map, Value as Json};
 use squall_cluster::network::{NameCommand, NameFault};
 use squall_cluster::{Capability, Endpoint};
 use squall_engine::help::DurationText;
-use squall_engine::protocol::{Evidence, Fault, Injected};
+use squall_engine::protocol::{Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::units::{self, format_duration};
 use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection};
 
 use crate::aim::{AimedLinks, PORT};
-use crate::held::held;
+use crate::held::{held, told};
 use crate::plan::Draft;
 use crate::quality::{Direction, around};
 use crate::restarts::counts;
@@ -138,11 +138,7 @@ impl Fault for Dns {
                 0 => "no name was looked up; a program that keeps its connections needs `reset` beside this fault".to_owned(),
                 _ => format!("{} got {what}", counted(count, "lookup")),
             };
-            Ok(Evidence {
-                effective: count > 0,
-                description,
-                measured: counts([("lookups_affected", count)]),
-            })
+            Ok(told(count > 0, description, counts([("lookups_affected", count)])))
         }))
     }
 }

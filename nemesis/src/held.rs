@@ -1,6 +1,7 @@
 //! Faults that are laid down once, stand, and are taken off at the end.
 
 use async_trait::async_trait;
+use serde_json::{Map, Value as Json};
 use squall_engine::protocol::{Evidence, Injected};
 use squall_engine::{Error, Injection};
 
@@ -36,4 +37,10 @@ where
     async fn end(self: Box<Self>, on: &Injection) -> Result<Evidence, Error> {
         (self.end)(self.nodes, on.clone()).await
     }
+}
+
+/// Evidence whose description is also among its measurements, because results show only those, and numbers would not say what to do.
+pub(crate) fn told(effective: bool, description: String, mut measured: Map<String, Json>) -> Evidence {
+    measured.insert("outcome".into(), description.clone().into());
+    Evidence { effective, description, measured }
 }

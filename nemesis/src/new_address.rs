@@ -5,12 +5,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::network::NameCommand;
-use squall_engine::protocol::{Evidence, Fault, Injected};
+use squall_engine::protocol::{Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection};
 
-use crate::held::held;
+use crate::held::{held, told};
 use crate::restarts::counts;
 use crate::validate::Validate;
 use crate::variations::hunted;
@@ -81,7 +81,7 @@ impl Fault for NewAddress {
                 count => format!("{} came back with another address, and the old one leads nowhere", counted(count, "node")),
             };
             let measured = counts([("programs_ended", ended), ("addresses_replaced", nodes.len())]);
-            Ok(Evidence { effective: !nodes.is_empty() && gone, description, measured })
+            Ok(told(!nodes.is_empty() && gone, description, measured))
         }))
     }
 }

@@ -8,12 +8,13 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Exit, Program};
 use squall_engine::described::{FaultCommands, Group};
-use squall_engine::protocol::{Evidence, Fault, Injected, Target, options};
+use squall_engine::protocol::{Fault, Injected, Target, options};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection, Stop, Undo};
 
 use crate::aim::{Aim, Aimed};
 use crate::background::{Background, sleep};
+use crate::held::told;
 use crate::restarts::counts;
 use crate::validate::{OfGroup, Validate, Validated};
 use crate::victims::{Victims, aimed, counted, draw, names, resolve};
@@ -179,7 +180,7 @@ impl Fault for OwnFault {
             let failure =
                 proofs.into_iter().find_map(Result::err).map(|why| format!("; {why}")).unwrap_or_default();
             let description = format!("proven on {}{failure}", counted(proven, "node"));
-            Ok(Evidence { effective: proven > 0, description, measured: counts([("nodes_proven", proven)]) })
+            Ok(told(proven > 0, description, counts([("nodes_proven", proven)])))
         }))
     }
 }

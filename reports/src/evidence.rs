@@ -35,9 +35,10 @@ pub fn phrases(evidence: &BTreeMap<String, Json>, nodes: &[String]) -> Vec<Strin
 /// The display name of a `seen_by` value. The values themselves are part of the stored format and cannot change.
 fn observer(seen_by: &str) -> String {
     match seen_by {
-        "the network that does it" | "the disk that does it" | "the fault itself" => {
-            "the fault injector".to_owned()
-        }
+        "the network that does it"
+        | "the disk that does it"
+        | "the proxy that does it"
+        | "the fault itself" => "the fault injector".to_owned(),
         other => inert(other),
     }
 }
@@ -57,6 +58,8 @@ fn phrase(key: &str, value: &Json) -> Option<String> {
             format!("{} exited and had to be restarted", counted(n, "node"))
         }
         ("calls_harmed", Some(n), _) => format!("{} to the disk affected", counted(n, "call")),
+        ("outcome", _, Json::String(sentence)) => inert(sentence),
+        ("requests_affected" | "requests_matched" | "lookups_affected" | "nodes_proven", ..) => return None,
         ("links_idle", _, Json::Bool(true)) => "no messages were sent over the cut links".to_owned(),
         ("leader_changed", _, Json::Bool(true)) => "the leader changed".to_owned(),
         ("leader_changed", _, Json::Bool(false)) => "the leader did not change".to_owned(),

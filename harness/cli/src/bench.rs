@@ -1,6 +1,6 @@
 //! `squall bench`: prints one JSON object per measurement.
 
-use squall_bench::benchmarks::{self, CLIFFS, Lister, Mode, NAMES};
+use squall_bench::benchmarks::{self, CLIFFS, Lister, Mode, NAMES, REQUESTS};
 
 use crate::args::{BenchArgs, VersusPeer};
 use crate::output::print_json;
@@ -19,7 +19,7 @@ pub(crate) fn bench_with(args: &BenchArgs, is_versus_awdit: bool) -> anyhow::Res
     if benchmarks::run_child(&args.names)? {
         return Ok(Exit::Valid);
     }
-    let known = || NAMES.into_iter().chain([CLIFFS]);
+    let known = || NAMES.into_iter().chain([REQUESTS, CLIFFS]);
     if let Some(unknown) = args.names.iter().find(|n| !known().any(|name| name == *n)) {
         return Err(
             Refused::new(format!("no benchmark is named `{unknown}`; {}", hint(unknown, known()))).into()
@@ -42,7 +42,7 @@ pub(crate) fn bench_with(args: &BenchArgs, is_versus_awdit: bool) -> anyhow::Res
     };
     let lister: Lister = |store| Box::new(serve::lister(store));
     for name in known() {
-        if args.names.is_empty() && name != CLIFFS || args.names.iter().any(|n| n == name) {
+        if args.names.is_empty() && NAMES.contains(&name) || args.names.iter().any(|n| n == name) {
             benchmarks::run(name, mode, lister, |row| Ok(print_json(&row)?))?;
         }
     }

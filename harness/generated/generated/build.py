@@ -44,6 +44,11 @@ class Programs:
     def build(self, name: str, work: Path) -> None:
         if name == "templates":
             self.link_templates(work / name)
+        elif name == "api.pem":
+            names = "-subj /CN=api -addext subjectAltName=DNS:api"
+            make = f"openssl req -x509 -newkey ed25519 -nodes -days 36500 {names} -keyout -"
+            made = subprocess.run(make.split(), check=True, capture_output=True)
+            (work / name).write_bytes(made.stdout)
         elif name == "image.tar":
             self.pack_image(work)
         else:

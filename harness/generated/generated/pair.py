@@ -10,6 +10,7 @@ from .campaigns import aimed, choose_fault, draw_campaign
 from .dice import Dice, Impossible
 from .project import Map, Project, flow
 from .secrets import plant
+from .services import draw_services
 from .storage import draw_storage
 from .system import draw_system
 from .twists import Twist, choose_twist
@@ -36,10 +37,18 @@ class Pair:
 
     def documents(self, project: Project) -> dict[str, Map]:
         """The YAML files of a twin."""
-        is_storage = self.dice["way"] == "crash"
-        top = project.top if is_storage else forms.description(self.dice, project)
+        top = (
+            forms.description(self.dice, project)
+            if has_forms(self.dice)
+            else project.top
+        )
         campaign = {"campaign.yaml": project.campaign} if project.campaign else {}
         return {forms.file_name(self.dice): top, **campaign}
+
+
+def has_forms(dice: Dice) -> bool:
+    """Whether the system can also be written without roles, or as a Compose file."""
+    return dice["way"] != "crash" and dice["services"] == "no"
 
 
 def draw_pair(seed: int, limits: Mapping[str, str]) -> Pair:
@@ -74,6 +83,10 @@ def exact_pair(seed: str, limits: Mapping[str, str]) -> Pair:
         dice.pick("provider", "simulated")
         dice.limit({"trial": "run hunt replay"})
         sound = draw_storage(dice)
+    elif "services" in twist.limits:
+        dice.pick("services", "yes")
+        dice.pick("way", "own")
+        sound = draw_services(dice)
     else:
         sound = draw_servers(dice, twist, trial)
     if trial == "hunt":
@@ -81,7 +94,7 @@ def exact_pair(seed: str, limits: Mapping[str, str]) -> Pair:
         # Shrinking and the second opinion take a minute.
         dice.one_in("shrinks", 20)
         dice.pick("split", "whole*6 shards resumed nights")
-    if dice["way"] != "crash":
+    if has_forms(dice):
         # Writing the description makes choices too.
         forms.description(dice, sound)
     dice.finish()

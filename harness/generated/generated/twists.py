@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from . import changes
+from . import changes, services
 from .dice import Dice
 
 
@@ -477,6 +477,15 @@ TWISTS: dict[str, Twist] = {
         prepare=changes.expect_a_loss,
         weight=1,
     ),
+    # Applications that call an API
+    **{
+        f"service-{bug}": Twist(
+            {"services": "yes", "trial": "campaign hunt", **limits},
+            {"bug": bug},
+            weight=1,
+        )
+        for bug, limits in services.BUGS.items()
+    },
     # Storage engines
     "engine-no-flush": Twist(CRASH, {"bug": "no-flush"}, hide=changes.pipe("verify")),
     "engine-ignores-flush-errors": Twist(

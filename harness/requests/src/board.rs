@@ -192,23 +192,27 @@ impl Board {
     pub(crate) fn select(self: &Arc<Self>, ends: Ends, request: &Request, is_pooled: bool) -> Option<Hit> {
         let State { rules, seen, .. } = &mut *self.lock();
         let kind = count(seen.entry(ends).or_default(), ends, request, is_pooled);
-        let mut matching =
-            rules.iter_mut().filter(|(_, it)| it.rule.covers(ends) && it.rule.matches(request));
-        matching.find_map(|(id, active)| {
+        let mut hit = None;
+        for (&rule, active) in
+            rules.iter_mut().filter(|(_, it)| it.rule.covers(ends) && it.rule.matches(request))
+        {
             active.outcome.matched += 1;
             let is_picked = match active.rule.pick {
                 Pick::Share(share) => active.random.hits(share),
                 Pick::First(count) => active.outcome.matched <= count,
                 Pick::Nth(number) => active.outcome.matched == number,
             };
-            is_picked.then(|| Hit {
-                harm: active.rule.harm.clone(),
-                kind: kind.clone(),
-                rule: *id,
-                ends,
-                board: self.clone(),
-            })
-        })
+            if is_picked && hit.is_none() {
+                hit = Some(Hit {
+                    harm: active.rule.harm.clone(),
+                    kind: kind.clone(),
+                    rule,
+                    ends,
+                    board: self.clone(),
+                });
+            }
+        }
+        hit
     }
 }
 

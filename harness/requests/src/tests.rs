@@ -1,1 +1,137 @@
+//! Sessions on the conversations in `fuzz/seeds/requests`. The cluster tests have real servers and drivers.
 
+use std::sync::Arc;
+
+use squall_cluster::Random;
+
+use crate::http2::frames::{DATA, Frame, HEAD, HEADERS, PREFACE, WINDOW_UPDATE};
+use crate::outbox::{CLIENT, SERVER};
+use crate::request::Request;
+use crate::session::Session;
+use crate::*;
+
+const KINDS: [(&str, &str); 5] = [
+    ("http", "HEAD /v1/a, POST /orders/*, PUT /"),
+    ("redis", "EXEC, MULTI, SET"),
+    ("postgresql", "COMMIT, INSERT orders"),
+    ("mysql", "SELECT t, UPDATE t"),
+    ("grpc", "POST /a.B/Get"),
+];
+
+fn conversation(name: &str) -> Vec<u8> {
+    std::fs::read(format!("{}/../../fuzz/seeds/requests/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
+fn refusing(number: u64) -> Rule {
+    let harm = Harm::Error { error: ErrorReply::Usual, has_acted: false, retry_after: None };
+    Rule {
+        links: [(None, 0)].into(),
+        port: None,
+        filter: Filter::default(),
+        pick: Pick::Nth(number),
+        seed: 0,
+        harm,
+    }
+}
+
+/// Plays the first turns in pieces of `size`, with the request `refused`. Returns what the client and the server get.
+fn play(name: &str, turns: usize, size: usize, refused: u64) -> ([Vec<u8>; 2], Outcome) {
+    let board = Arc::<Board>::default();
+    board.add(0, "", refusing(refused));
+    let mut session = Session::new(board.clone(), Ends { from: None, to: 0, port: 1 });
+    if name == "mysql" {
+        session.expect_mysql();
+    }
+    for (turn, bytes) in conversation(name).split(|byte| *byte == b'~').take(turns).enumerate() {
+        // The protocol is guessed from a whole first segment.
+        let (first, rest) = bytes.split_at(if turn == 0 { 12 } else { 0 });
+        [first].into_iter().chain(rest.chunks(size)).for_each(|piece| session.feed(turn % 2, piece));
+    }
+    ([CLIENT, SERVER].map(|side| session.take_bytes(side)), board.remove(0))
+}
+
+#[test]
+fn requests_are_found_however_the_bytes_are_split() {
+    for (name, kinds) in KINDS {
+        let whole = conversation(name);
+        let sent =
+            [1, 0].map(|skip| Vec::from_iter(whole.split(|it| *it == b'~').skip(skip).step_by(2)).concat());
+        for size in [1, 2, 7, 1000] {
+            let (got, outcome) = play(name, usize::MAX, size, 0);
+            assert_eq!(Vec::from_iter(outcome.kinds.iter().map(Kind::to_string)).join(", "), kinds);
+            assert_eq!((&got, outcome.opaque), (&sent, vec![]), "{name} in pieces of {size}");
+        }
+    }
+}
+
+#[test]
+fn damaged_conversations_pass_unchanged() {
+    let mut random = Random::new(1);
+    for whole in KINDS.map(|(name, _)| conversation(name)) {
+        for _ in 0..400 {
+            let mut bytes = whole.clone();
+            for _ in 0..=random.below(3) {
+                let at = random.below(bytes.len() as u64) as usize;
+                match random.below(3) {
+                    0 => bytes[at] = random.next() as u8,
+                    1 => _ = bytes.remove(at),
+                    _ => bytes.insert(at, b'~'),
+                }
+            }
+            exercise(&bytes);
+        }
+    }
+}
+
+#[test]
+fn a_refusal_waits_for_the_replies_before_it() {
+    let ([client, server], _) = play("http", 1, 1000, 2);
+    assert!(client.is_empty() && server.ends_with(b"{}"));
+    let client = String::from_utf8(play("http", 2, 1000, 2).0[CLIENT].clone()).unwrap();
+    assert!(client.contains("A: b\r\n\r\nHTTP/1.1 503 ") && !client.contains("\r\n\r\nService"), "{client}");
+}
+
+#[test]
+fn a_refused_stream_leaves_headers_and_windows_in_order() {
+    let frames = |mut bytes: &[u8], kind: u8| {
+        let mut all = Vec::new();
+        while let Some(first) = Frame::first(bytes) {
+            all.extend((first.kind == kind).then(|| (first.stream, first.payload.to_vec())));
+            bytes = &bytes[HEAD + first.payload.len()..];
+        }
+        all
+    };
+    let has = |block: &[u8], name: &str, value: &str| {
+        loona_hpack::Decoder::new().decode(block).unwrap().contains(&(name.into(), value.into()))
+    };
+    let ([client, server], _) = play("grpc", 2, 5, 1);
+    let (asked, answered) = (frames(&server[PREFACE.len()..], HEADERS), frames(&client, HEADERS));
+    // The second request refers to the headers of the first, which the server never gets.
+    assert!(matches!(&asked[..], [(3, block)] if has(block, ":path", "/a.B/Get")), "{asked:?}");
+    assert!(has(&answered[0].1, "grpc-status", "14") && has(&answered[1].1, "grpc-status", "0"));
+    assert_eq!(
+        (frames(&client, WINDOW_UPDATE), frames(&server[PREFACE.len()..], DATA)),
+        (vec![(0, vec![0, 0, 0, 7])], vec![])
+    );
+}
+
+#[test]
+fn mysql_gets_the_types_that_a_refused_execution_had() {
+    let ([_, server], _) = play("mysql", 7, 1000, 1);
+    assert!(server.ends_with(b"ROLLBACK\x0f\0\0\0\x17\x01\0\0\0\0\x01\0\0\0\0\x01\x01\0\x08"), "{server:?}");
+}
+
+#[test]
+fn a_star_stays_within_its_segment() {
+    let request = Request::of_route(Protocol::Http, "GET", "/orders/7/items?all");
+    for (route, matches) in [
+        ("/orders/*", false),
+        ("/orders/*/items", true),
+        ("/orders/**", true),
+        ("**/it*", true),
+        ("/orders", false),
+    ] {
+        let rule = Rule { filter: Filter { route: Some(route.into()), ..Filter::default() }, ..refusing(1) };
+        assert_eq!(rule.matches(&request), matches, "{route}");
+    }
+}

@@ -19,7 +19,7 @@ use squall_engine::{Deployment, Error, Injection};
 use squall_requests::{Filter, Harm, Outcome, Pick, Protocol, Rule};
 
 use crate::aim::{AimedLinks, PORT};
-use crate::held::held;
+use crate::held::{held, told};
 use crate::validate::Validate;
 use crate::variations::hunted;
 use crate::victims::{Victims, aimed, counted, draw, field, names, resolve};
@@ -263,9 +263,9 @@ fn evidence(Outcome { matched, hits, kinds, opaque }: Outcome, deployment: &Depl
         }
     };
     let measured = [("requests_matched", matched), ("requests_affected", affected)];
-    Evidence {
-        effective: affected > 0,
+    told(
+        affected > 0,
         description,
-        measured: measured.map(|(key, count)| (key.to_owned(), count.into())).into_iter().collect(),
-    }
+        measured.map(|(key, count)| (key.to_owned(), count.into())).into_iter().collect(),
+    )
 }

@@ -11,6 +11,7 @@ mod maelstrom;
 mod porcupine;
 mod raftkv;
 mod reports;
+mod requests;
 mod row;
 mod simulated;
 mod transactions;
@@ -44,6 +45,10 @@ pub const NAMES: [&str; 10] = [
 /// A benchmark that takes about an hour, and runs only if it is named.
 #[doc(hidden)]
 pub const CLIFFS: &str = "cliffs";
+
+/// A benchmark that needs Redis, and runs only if it is named.
+#[doc(hidden)]
+pub const REQUESTS: &str = "requests";
 
 /// Receives each measured row.
 pub type Emit = fn(Row) -> anyhow::Result<()>;
@@ -109,6 +114,7 @@ pub fn run(name: &str, mode: Mode, lister: Lister, emit: Emit) -> anyhow::Result
         }
         ("transactions", Mode::Standard) => return transactions::rows(OPERATIONS_MAX as u64, emit),
         ("transactions", Mode::Versus) => return awdit::rows(emit),
+        (REQUESTS, Mode::Standard) => return runtime()?.block_on(requests::rows(emit)),
         (CLIFFS, Mode::Standard) => return cliffs::rows(emit),
         ("checkers", Mode::Standard | Mode::Versus) => return checkers::rows(mode == Mode::Versus, emit),
         _ => return Err(Refused(format!("there is no benchmark `{name}` with the mode {mode:?}")).into()),

@@ -117,7 +117,7 @@ pub struct AnalyzeArgs {
 /// Flags of `bench`.
 #[derive(Clone, Debug, Args)]
 pub struct BenchArgs {
-    /// What to measure; everything but `cliffs` if no name is given
+    /// What to measure; everything but `requests` and `cliffs` if no name is given
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
     /// Compare with another program on the same machine: raftkv with etcd, checkers with Porcupine, transactions with AWDIT

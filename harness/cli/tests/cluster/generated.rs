@@ -11,7 +11,12 @@ use crate::support::squall;
 const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
     campaign-repeat=no report=plain,tap,junit,code";
 /// The seeds and the choices of each test in the gate.
-const GATE: [(&str, &str, &str); 6] = [
+const GATE: [(&str, &str, &str); 7] = [
+    (
+        "services",
+        "1-3",
+        "twist=service-pool-without-timeout,service-keeps-an-address,service-swallows-failed-lookups",
+    ),
     ("secrets", "1-2", "twist=complains secret=yes fault=none members=none apps=0 way=health handed-on=no"),
     ("sample", "1-4", ""),
     ("half_named_cluster", "1", "twist=half-named-cluster fault=none"),
@@ -28,7 +33,9 @@ const GATE: [(&str, &str, &str); 6] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 48] = [
+const NIGHTLY: [(&str, &str, &str); 50] = [
+    ("all_services", "1-40", "services=yes"),
+    ("services_on_local", "1-20", "services=yes provider=local"),
     ("read_errors", "1-2", "twist=ignores-read-errors members=none"),
     ("old_entries_are_committed", "1", "twist=commits-old-entry fault=none"),
     ("stops_without_crashes", "1", "twist=forgets-at-a-stop trial=hunt members=none apps=0 shrinks=no"),

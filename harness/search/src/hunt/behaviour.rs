@@ -17,8 +17,6 @@ use super::sweep::Sweep;
 const RUNS_TO_KNOW: u64 = 2;
 /// What is left of the weight of a track that seems pointless. Another option or a rare path may still give it a point.
 const POINTLESS: f64 = 0.03;
-/// The factor for the weight of the sweep until it has tried everything once.
-const UNSWEPT: f64 = 8.0;
 /// Shorter waits are polls and ticks.
 const TIMEOUT_MIN_MILLIS: u64 = 50;
 /// The timeouts of each node and run that are noted, and the most that are kept.
@@ -110,10 +108,8 @@ impl Behaviour {
 
     /// The factor for the weight of a track.
     pub fn worth(&self, track: &Track) -> f64 {
-        match track.scenario {
-            Scenario::Requests if self.sweep.is_pointless() => return POINTLESS,
-            Scenario::Requests if self.sweep.has_untried() && track.is_brief => return UNSWEPT,
-            _ => {}
+        if track.scenario == Scenario::Requests && self.sweep.is_pointless() {
+            return POINTLESS;
         }
         let Some(role) = self.roles.get(&track.role).filter(|_| self.runs >= RUNS_TO_KNOW) else {
             return 1.0;

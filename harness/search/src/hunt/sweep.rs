@@ -134,3 +134,34 @@ impl Sweep {
         own.for_each(|(_, tries)| *tries += if has_failed { FAILURE } else { 1 });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::hunt::coverage::tests::layout;
+
+    #[test]
+    fn each_kind_fails_once_in_each_allowed_way_before_any_fails_again() {
+        let seen = |from: Option<usize>, verb: &str| {
+            json!({ "from": from, "to": 1, "port": 5, "protocol": "mysql", "verb": verb, "object": "", "count": 9,
+                    "can_fail": verb != "BEGIN", "has_idempotency_key": false, "is_pooled": true, "met": [] })
+        };
+        let requests =
+            [seen(Some(0), "BEGIN"), seen(Some(0), "COMMIT"), seen(None, "SELECT"), seen(Some(1), "CALL")];
+        let survey =
+            serde_json::from_value(json!({ "requests": requests, "lookups": [[0, 1, false]] })).unwrap();
+        let swept = ["request-error", "repeat-request", "dns", "new-address"].map(str::to_owned).into();
+        let (mut sweep, mut tried) = (Sweep::default(), Vec::new());
+        sweep.add(&Layout { swept, ..layout() }, &survey);
+        while let Some(batch) = sweep.next().filter(|it| it.round == 0) {
+            sweep.count(&batch, false);
+            tried.extend(
+                batch.each.iter().map(|it| format!("{} {} {}", batch.fault, it["command"], it["when"])),
+            );
+        }
+        assert_eq!(
+            tried,
+            [r#"request-error "COMMIT" null"#, "new-address null null", r#"request-error "COMMIT" "after""#]
+        );
+    }
+}

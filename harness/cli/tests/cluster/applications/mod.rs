@@ -3,6 +3,7 @@
 mod aimed;
 mod commands;
 mod own;
+mod requests;
 pub mod shipped;
 mod twins;
 mod within;
@@ -48,7 +49,7 @@ pub fn simulated() -> Vec<Test> {
         Test::new("the_python_package_runs_and_checks", own::the_package_runs_and_checks),
     ];
     let own = own.map(|test| test.needs_program(PYTHON, "python3"));
-    shipped::gate().into_iter().chain(own).chain(within::tests()).collect()
+    shipped::gate().into_iter().chain(own).chain(requests::tests()).chain(within::tests()).collect()
 }
 
 pub fn real_time() -> Vec<Test> {

@@ -11,7 +11,7 @@ use crate::needs::clusters;
 use crate::support::{Done, finish, squall};
 
 /// The applications that have the campaigns `bug` and `sound`.
-const EXAMPLES: [&str; 5] = ["two-phase", "saga", "redis-lock", "stale-cache", "clock-ids"];
+const EXAMPLES: [&str; 6] = ["checkout", "two-phase", "saga", "redis-lock", "stale-cache", "clock-ids"];
 const BUGS_OF_THE_SHOP: [(&str, &str); 6] = [
     ("key-after-commit", "no-order-is-charged-twice"),
     ("blind-retry", "no-order-is-charged-twice"),
@@ -21,7 +21,7 @@ const BUGS_OF_THE_SHOP: [(&str, &str); 6] = [
     ("no-reconnect", "every-charge-has-its-event"),
 ];
 
-fn missing_systems() -> Option<String> {
+pub(super) fn missing_systems() -> Option<String> {
     let drivers = Command::new(PYTHON).args(["-c", "import psycopg2, redis"]).output();
     let servers = ["/usr/lib/postgresql/15/bin/postgres", "redis-server"].map(squall_testing::find_program);
     let present = drivers.is_ok_and(|output| output.status.success()) && servers.iter().all(Option::is_some);

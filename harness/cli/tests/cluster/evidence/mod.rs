@@ -13,6 +13,7 @@ use squall_engine::protocol::{Evidence, Layout, NodeLayout};
 use squall_engine::recorder::{Recorder, RunClock};
 use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Injection, Stop, watch_nodes};
+use squall_facts::faults::Trait;
 
 use fake::{Fake, NODES, Part};
 
@@ -93,7 +94,12 @@ async fn inject(name: &str, options: &Json, inert: Option<Part>) -> Evidence {
 
 pub async fn a_fault_without_effect_says_so() {
     let mut all = tokio::task::JoinSet::new();
-    for name in squall_nemesis::faults().iter().map(|kind| kind.name) {
+    // Those of applications need real sockets and processes: see `applications::requests`.
+    for name in squall_nemesis::faults()
+        .iter()
+        .map(|kind| kind.name)
+        .filter(|name| !Trait::OfApplications.is_of(name))
+    {
         for options in variants(name) {
             for inert in parts(name).iter().copied().map(Some).chain([None]) {
                 let options = options.clone();

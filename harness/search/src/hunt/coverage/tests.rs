@@ -13,7 +13,7 @@ pub(in crate::hunt) fn layout() -> Layout {
         nodes: node..node + 1,
         faults: ["pause", KILL, ERROR].into(),
     };
-    Layout { target: "shop".into(), parts: vec![part("app", 0), part("db", 1)] }
+    Layout { target: "shop".into(), parts: vec![part("app", 0), part("db", 1)], ..Layout::default() }
 }
 
 pub(in crate::hunt) fn site(name: &str, node: usize, hits: u64) -> SiteCount {

@@ -86,7 +86,7 @@ impl Sizes {
                 clients: &[(4, 1), (10, 1)],
             },
             (Scenario::Errors | Scenario::Inputs, _) => Sizes { seconds: &[(12, 2), (24, 1)], ..long },
-            (Scenario::Requests, _) => Sizes { seconds: &[(24, 1)], operations: &[(400, 1)], ..long },
+            (Scenario::Requests, _) => Sizes { seconds: &[(24, 1)], operations: &[(200, 1)], ..long },
             (Scenario::Timeouts, _) => {
                 Sizes { seconds: &[(12, 1), (24, 2)], clients: random.clients, ..long }
             }
@@ -132,8 +132,10 @@ pub(super) fn draw(
         }
     }
     if open.has("rate") {
-        let drawn =
-            (dice.pick("operations", sizes.operations)? / divisor).max(OPERATIONS_OF_PART * u64::from(parts));
+        let drawn = (dice.pick("operations", sizes.operations)? / divisor).max(
+            if scenario == Scenario::Requests { OPERATIONS_MIN } else { OPERATIONS_OF_PART }
+                * u64::from(parts),
+        );
         let operations = drawn.min(most_operations(plan, dice).max(OPERATIONS_MIN * u64::from(parts)));
         let operations = operations.max(dice.given(NEEDED).unwrap_or(0));
         if scenario == Scenario::Saturated {

@@ -52,8 +52,10 @@ pub(super) fn schedule(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<
     for mut options in each {
         let (mut at, mut lasts, mut every) = (share(whole, 0.3), share(whole, 0.15), None);
         if Trait::Requests.is_of(&fault) {
-            (at, lasts) = (Duration::ZERO, whole);
+            (at, lasts) = (share(whole, 0.15), share(whole, 0.85));
             match round {
+                // More delays would hold up all clients, and with them the other kinds of request.
+                0 if fault == "slow-request" => options["first"] = 1.into(),
                 0 => options["first"] = FIRST.into(),
                 _ => options["share"] = dice.pick("requests.share", &[(0.1, 1), (0.3, 2), (0.6, 1)])?.into(),
             }

@@ -1,0 +1,90 @@
+"""Draws a sound application that calls an API over HTTP, for the faults on requests, names, pools, processes and dates."""
+
+from .dice import Dice
+from .project import Map, Project, words
+
+#: A name may go on after a slash, as in `campaigns.FAULTS`.
+FAULTS: dict[str, Map] = {
+    "request-error": {},
+    "request-error/429": {"to": "api", "route": "/orders/*", "error": 429, "first": 3},
+    "request-error/after": {"from": "app", "when": "after", "nth": 1},
+    "lost-reply": {"to": "api", "share": 0.5},
+    "slow-request": {"method": "POST", "delay": "700ms", "first": 1},
+    "cut-reply": {"share": 0.5},
+    "repeat-request": {"protocol": "http"},
+    "half-open": {"between": ["app", "api"]},
+    "idle-timeout": {"idle": "50ms"},
+    "dns": {"kinds": ["not-found", "failure"]},
+    "new-address": {},
+    "oom-kill": {"on": "app"},
+    "descriptors": {"on": "app"},
+    "own-closed": {},
+    "pause": {},
+}
+#: No default draws the fault or the date that such a bug needs.
+NAMED = {"trial": "campaign"}
+#: The bugs of `service.py`, each with the choices that show it.
+BUGS: dict[str, dict[str, str]] = {
+    "takes-an-error": {"fault": "request-error request-error/429"},
+    "retries-with-a-new-key": {"fault": "request-error/after slow-request lost-reply"},
+    "takes-a-part": {"fault": "cut-reply", "chunked": "no"},
+    "ignores-the-key": {"fault": "repeat-request"},
+    "pool-without-timeout": {"fault": "half-open idle-timeout", "pooled": "yes"},
+    "swallows-failed-lookups": {"fault": "dns", "pooled": "no"},
+    "keeps-an-address": {"fault": "new-address"},
+    "confirms-while-closed": {"fault": "own-closed"},
+    "never-replaces-its-worker": {"fault": "oom-kill", "worker": "yes", **NAMED},
+    "deaf-after-emfile": {"fault": "descriptors", **NAMED},
+    "skips-the-leap-day": {"fault": "pause cut-reply", "date": "yes", **NAMED},
+}
+
+
+def draw_services(dice: Dice) -> Project:
+    def role(part: str, *names: str) -> Map:
+        settings = words({it: dice.one_in(it, 2) and "yes" for it in names})
+        return {
+            "ports": {"client" if part == "app" else "http": 7000},
+            "command": ["python3", "{dir}/service.py", part, *settings],
+            "ready": {"port": 7000},
+        }
+
+    project = Project(programs={"service.py", "orders.py"})
+    project.top["client"] = {"command": ["python3", "orders.py"]}
+    api = project.roles["api"] = role("api", "tls", "chunked")
+    app = project.roles["app"] = role("app", "tls", "pooled", "worker")
+    app["depends_on"] = "api"
+    if dice["tls"] == "yes":
+        # It is made on the day of the run.
+        project.programs.add("api.pem")
+        api["tls"] = {"certificate": "api.pem", "key": "{dir}/api.pem"}
+    if dice.pick("fault", FAULTS) == "own-closed":
+        commands = {"begin": "touch", "end": "rm -f", "prove": "test -e"}
+        own = {key: f"{it} /tmp/closed" for key, it in commands.items()}
+        api["faults"] = {"own-closed": own}
+    if dice["trial"] == "campaign":
+        project.campaign = campaign(dice)
+    return project
+
+
+def campaign(dice: Dice) -> Map:
+    fault = {dice["fault"].partition("/")[0]: FAULTS[dice["fault"]]}
+    steps: list[Map] = [{"at": "500ms", "for": "3s", "fault": fault}]
+    beside = dice.pick("beside", "none*3 delay duplicate reorder slow-request")
+    if beside != "none":
+        options: Map = {"between": ["app", "api"]}
+        if beside == "slow-request":
+            options |= {"delay": "50ms", "when": "body", "share": 1}
+        steps.append({"at": "0s", "for": "5s", "fault": {beside: options}})
+    keys: Map = {
+        "provider": dice.pick("provider", "simulated*9 local"),
+        "seed": int(dice["seed"]),
+        "targets": ["target.yaml"],
+        "rate": 10,
+        "warm_up": "1s",
+        "time_limit": "5s",
+        "recovery_limit": "10s",
+        "schedule": steps,
+    }
+    if dice.one_in("date", 5):
+        keys["start_time"] = "2096-02-28T23:59:57Z"
+    return keys

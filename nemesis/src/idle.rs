@@ -1,6 +1,7 @@
 //! The fault `idle-timeout`: a middlebox forgets the connections that carry nothing for a while.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -9,13 +10,14 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
 use squall_engine::help::DurationText;
-use squall_engine::protocol::{Evidence, Fault, Injected};
+use squall_engine::protocol::{Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::units::{self, format_duration};
 use squall_engine::{Error, Injection};
 
 use crate::aim::PORT;
 use crate::background::{Background, sleep};
+use crate::held::told;
 use crate::quality::{Direction, affected, forget};
 use crate::restarts::counts;
 use crate::validate::Validate;
@@ -95,20 +97,56 @@ impl Fault for IdleTimeout {
         let description =
             format!("forgot the connections {which} that were idle for {}", format_duration(idle));
         Ok(Background::start(nodes, description, move |stop| async move {
-            let (mut directions, mut pause) = (0, idle);
-            while sleep(&stop, std::mem::replace(&mut pause, idle / LOOKS)).await {
-                directions += forget(&deployment, &links, port, idle, reset)? as usize;
+            let (network, tally) = (deployment.links()?, deployment.recorder.tally());
+            let packets =
+                || links.iter().map(|(from, to)| network.counters(*from, *to).delivered).sum::<u64>();
+            let (mut directions, mut lull, mut looks) = (0, Lull::default(), 0);
+            while sleep(&stop, idle / LOOKS).await {
+                looks += 1;
+                if looks >= LOOKS {
+                    directions += forget(&deployment, &links, port, idle, reset)? as usize;
+                }
+                let [started, ok, fail, info] = [&tally.started, &tally.ok, &tally.fail, &tally.info]
+                    .map(|it| it.load(Ordering::Relaxed));
+                lull.look(started, started > ok + fail + info, packets());
             }
-            let forgotten = directions.div_ceil(2);
-            Ok(Evidence {
-                effective: forgotten > 0,
-                description: format!(
-                    "{} idle for {} and forgotten",
-                    counted(forgotten, "connection"),
-                    format_duration(idle)
-                ),
-                measured: counts([("connections_forgotten", forgotten)]),
-            })
+            // The counters do not show whether the port is in use.
+            let is_withstood = port.is_none() && lull.packets_at_end.is_some_and(|before| packets() > before);
+            let (forgotten, idle) = (directions.div_ceil(2), format_duration(idle));
+            let description = match forgotten {
+                0 if is_withstood => {
+                    format!("no connection stayed idle for {idle}, although the workload paused for longer")
+                }
+                0 => format!("no connection was idle for {idle}; lower `rate` or `idle`"),
+                _ => format!("{} idle for {idle} and forgotten", counted(forgotten, "connection")),
+            };
+            Ok(told(
+                forgotten > 0 || is_withstood,
+                description,
+                counts([("connections_forgotten", forgotten)]),
+            ))
         }))
+    }
+}
+
+/// Notices a pause of the workload. A system that has no idle connection even then has withstood the fault.
+#[derive(Default)]
+struct Lull {
+    /// The counts at the last look, and the looks since an operation was open.
+    operations: u64,
+    packets: u64,
+    quiet_looks: u32,
+    /// The packets on the links before the operation that ended the first pause.
+    packets_at_end: Option<u64>,
+}
+
+impl Lull {
+    fn look(&mut self, operations: u64, is_any_open: bool, packets: u64) {
+        if operations == self.operations && !is_any_open {
+            self.quiet_looks += 1;
+        } else if std::mem::take(&mut self.quiet_looks) > LOOKS && self.operations > 0 {
+            self.packets_at_end.get_or_insert(self.packets);
+        }
+        (self.operations, self.packets) = (operations, packets);
     }
 }

@@ -137,7 +137,16 @@ impl Undo for Applied {
 }
 
 /// Keeps the fault on a node until `stop`, and says why it had no proven effect.
-async fn keep(applied: Applied, deployment: Arc<Deployment>, stop: Stop) -> Result<(), String> {
+async fn keep(
+    (node, applied): (usize, Applied),
+    deployment: Arc<Deployment>,
+    stop: Stop,
+) -> Result<(), String> {
+    let _turn = deployment
+        .turns
+        .take(node, &applied.commands.begin.name, &stop)
+        .await
+        .ok_or("an earlier injection was still on")?;
     let proof = applied.begin(&stop).await;
     stop.stopped().await;
     // Another fault may keep the node down now.
@@ -169,7 +178,7 @@ impl Fault for OwnFault {
         let (deployment, nodes) = (on.deployment.clone(), resolve(plan, &on.deployment)?);
         let apply = |node: &usize| {
             let commands = deployment.target.described()?.own_fault(&self.name, *node, &deployment.layout)?;
-            Some(Applied { node: deployment.nodes[*node].clone(), commands })
+            Some((*node, Applied { node: deployment.nodes[*node].clone(), commands }))
         };
         let all = Vec::from_iter(nodes.iter().filter_map(apply));
         let description = format!("began `{}` on {}", self.name, names(&deployment, &nodes));

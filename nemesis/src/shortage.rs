@@ -11,7 +11,7 @@ use squall_cluster::processes::Processes;
 use squall_engine::losses::MayLose;
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
-use squall_engine::{Deployment, Error, Injection};
+use squall_engine::{Deployment, Error, Injection, Stop};
 
 use crate::background::{Background, sleep};
 use crate::held::held;
@@ -19,6 +19,7 @@ use crate::restarts::counts;
 use crate::validate::Validate;
 use crate::victims::{Victims, aimed, counted, draw, field, names, resolve};
 
+const DESCRIPTORS: &str = "descriptors";
 /// How often the tables of descriptors are looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
@@ -144,7 +145,7 @@ impl Fault for OomKill {
 #[async_trait]
 impl Fault for Descriptors {
     fn name(&self) -> &str {
-        "descriptors"
+        DESCRIPTORS
     }
 
     fn seen_by(&self) -> &'static str {
@@ -156,29 +157,31 @@ impl Fault for Descriptors {
     }
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
-        let (on, nodes) = (on.clone(), resolve(plan, &on.deployment)?);
-        for &node in &nodes {
-            on.deployment.excuses.begin_for_sockets(on.id, node);
-            processes(&on.deployment, node)?.limit_descriptors(&programs(&on.deployment, node), self.room)?;
-        }
+        let (on, nodes, room) = (on.clone(), resolve(plan, &on.deployment)?, self.room);
         let description =
-            format!("left the processes on {} {} free descriptors", names(&on.deployment, &nodes), self.room);
+            format!("left the processes on {} {room} free descriptors", names(&on.deployment, &nodes));
         Ok(Background::start(nodes.clone(), description, move |stop| async move {
-            let (deployment, mut short, mut goes_on) = (&on.deployment, vec![false; nodes.len()], true);
-            while goes_on && short.contains(&false) {
-                goes_on = sleep(&stop, LOOK_EVERY).await;
-                for (&node, is_short) in nodes.iter().zip(&mut short) {
-                    *is_short |= processes(deployment, node)?.lacks_descriptors()?;
-                }
-            }
-            stop.stopped().await;
-            for node in nodes {
-                processes(deployment, node)?.free_descriptors(&programs(deployment, node))?;
-                release(&on, node).await?;
-            }
-            let short = short.into_iter().filter(|is_short| *is_short).count();
+            let each = nodes.into_iter().map(|node| limit(on.clone(), node, room, stop.clone()));
+            let each = tokio::task::JoinSet::from_iter(each).join_all().await;
+            let short =
+                each.into_iter().map(|is_short| is_short.map(usize::from)).sum::<Result<usize, _>>()?;
             let description = format!("{} ran out of descriptors", counted(short, "node"));
             Ok(Evidence { effective: short > 0, description, measured: counts([("nodes_exhausted", short)]) })
         }))
     }
+}
+
+/// Limits the descriptors on a node until `stop`. Returns whether it ran out of them.
+async fn limit(on: Injection, node: usize, room: u32, stop: Stop) -> Result<bool, Error> {
+    let (deployment, mut is_short, mut goes_on) = (&on.deployment, false, true);
+    let Some(_turn) = deployment.turns.take(node, DESCRIPTORS, &stop).await else { return Ok(false) };
+    deployment.excuses.begin_for_sockets(on.id, node);
+    processes(deployment, node)?.limit_descriptors(&programs(deployment, node), room)?;
+    while goes_on && !is_short {
+        goes_on = sleep(&stop, LOOK_EVERY).await;
+        is_short = processes(deployment, node)?.lacks_descriptors()?;
+    }
+    stop.stopped().await;
+    processes(deployment, node)?.free_descriptors(&programs(deployment, node))?;
+    release(&on, node).await.map(|()| is_short)
 }

@@ -80,6 +80,8 @@ pub struct Halves {
     pub to: (usize, SocketAddr),
     pub client: TcpStream,
     pub server: Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>,
+    /// Counts the bytes that were written to either, and that its peer has not acknowledged.
+    pub unacknowledged: fn(&TcpStream) -> usize,
 }
 
 impl std::fmt::Debug for Halves {

@@ -13,6 +13,7 @@ pub(crate) mod proxy;
 pub(crate) mod published;
 pub(crate) mod ready;
 pub(crate) mod taps;
+mod turns;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -71,6 +72,9 @@ pub struct Deployment {
     pub ready_limit: Duration,
     /// The leaders of roles by their names, except the one that `leader` has.
     pub(crate) role_leaders: BTreeMap<String, LeaderView>,
+    /// Keeps injections apart that would undo each other.
+    #[doc(hidden)]
+    pub turns: turns::Turns,
     proxy: proxy::Proxy,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
@@ -161,6 +165,7 @@ impl Deployment {
             criteria: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
+            turns: turns::Turns::default(),
             nodes,
             net,
             layout,

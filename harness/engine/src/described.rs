@@ -186,9 +186,9 @@ pub trait Described: Send + Sync {
         Vec::new()
     }
 
-    /// What a node presents in TLS, if its role says so.
-    fn tls(&self, _node: usize, _layout: &Layout) -> Option<KeyFiles> {
-        None
+    /// What a node presents in TLS as a client and as a server, if its role says so.
+    fn tls(&self, _node: usize, _layout: &Layout) -> [Option<KeyFiles>; 2] {
+        [None, None]
     }
 
     /// The names of the faults that a node's role defines.

@@ -348,8 +348,12 @@ impl<'a> ActiveRun<'a> {
 
     async fn finish(mut self) -> Result<Finished, Error> {
         let lived = self.live().await;
+        let relayed = self
+            .deployment
+            .check_proxy()
+            .inspect_err(|e| self.note(squall_requests::Board::TROUBLE, e.to_string()));
         // The log of a failed start needs its header too.
-        let mut lived = self.take_sequel().and(self.deployment.check_proxy()).and(lived);
+        let mut lived = self.take_sequel().and(relayed).and(lived);
         // A full disk overrides any other result, since it may have caused that result.
         if let Some(full) = self.room.look().await {
             self.note("no-room", full.clone());

@@ -50,13 +50,15 @@ def draw_services(dice: Dice) -> Project:
 
     project = Project(programs={"service.py", "orders.py"})
     project.top["client"] = {"command": ["python3", "orders.py"]}
-    api = project.roles["api"] = role("api", "tls", "chunked")
-    app = project.roles["app"] = role("app", "tls", "pooled", "worker")
+    api = project.roles["api"] = role("api", "tls", "mutual", "chunked")
+    app = project.roles["app"] = role("app", "tls", "mutual", "pooled", "worker")
     app["depends_on"] = "api"
     if dice["tls"] == "yes":
         # It is made on the day of the run.
         project.programs.add("api.pem")
         api["tls"] = {"certificate": "api.pem", "key": "{dir}/api.pem"}
+        if dice["mutual"] == "yes":
+            app["client_tls"] = dict(api["tls"])
     if dice.pick("fault", FAULTS) == "own-closed":
         commands = {"begin": "touch", "end": "rm -f", "prove": "test -e"}
         own = {key: f"{it} /tmp/closed" for key, it in commands.items()}

@@ -7,12 +7,13 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::AsFd;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use squall_cluster::connections::{Diversion, Halves};
 use squall_cluster::{ClientNet, Endpoint};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::addressing::Map;
 use crate::links::Table;
@@ -176,8 +177,15 @@ impl Diversion for Listeners {
                 from,
                 to: (node, ends[SERVER]),
                 client,
+                unacknowledged,
                 server: Box::pin(async move { net.connect_unbound(server).await }),
             });
         }
     }
+}
+
+fn unacknowledged(socket: &TcpStream) -> usize {
+    let mut bytes: libc::c_int = 0;
+    // SAFETY: the request writes one `int`.
+    unsafe { crate::sys::ioctl(socket.as_fd(), libc::TIOCOUTQ, &mut bytes) }.map_or(0, |()| bytes as usize)
 }

@@ -108,6 +108,7 @@ struct State {
 pub struct Board {
     state: Mutex<State>,
     healed: watch::Sender<bool>,
+    pub(crate) identities: crate::tls::Identities,
 }
 
 /// A request that a rule has selected.
@@ -121,6 +122,11 @@ pub(crate) struct Hit {
 }
 
 impl Hit {
+    /// Whether its fault still lasts. A reply can come long after its request was selected.
+    pub fn is_live(&self) -> bool {
+        self.board.lock().rules.contains_key(&self.rule)
+    }
+
     /// Counts it, now that its harm is done. `error` is what the request has got, or empty.
     pub fn confirm(&self, error: impl fmt::Display) {
         let State { rules, seen, .. } = &mut *self.board.lock();
@@ -133,6 +139,9 @@ impl Hit {
 }
 
 impl Board {
+    /// The kind of the note in a run whose proxy has broken a connection by itself.
+    pub const TROUBLE: &str = "broken-proxy";
+
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -158,10 +167,6 @@ impl Board {
     pub fn heal(&self) {
         self.lock().rules.clear();
         self.healed.send_replace(true);
-    }
-
-    pub(crate) fn is_healed(&self) -> bool {
-        *self.healed.borrow()
     }
 
     /// Waits until that time, or until the faults are healed.

@@ -29,13 +29,11 @@ pub(crate) async fn open(client: &mut TcpStream, server: &mut TcpStream) -> io::
         match spoken {
             (CLIENT, [0x16, 0x03, 0..=4, _, _, 1, ..]) => return Ok(Opening { is_tls: true, ..opening }),
             // PostgreSQL's requests for TLS and for GSSAPI, which one byte answers.
-            (CLIENT, [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f | 0x30]) => {
+            (CLIENT, bytes) if asks_postgresql_for_encryption(bytes) => {
                 pass(client, server, 8).await?;
                 pass(server, client, 1).await?;
             }
-            (SERVER, greeting @ [len, 0, 0, 0, 10, b'0'..=b'9', ..])
-                if greeting.len() == usize::from(*len) + 4 =>
-            {
+            (SERVER, greeting) if is_mysql_greeting(greeting) => {
                 opening.is_mysql = true;
                 pass(server, client, greeting.len()).await?;
             }
@@ -43,6 +41,14 @@ pub(crate) async fn open(client: &mut TcpStream, server: &mut TcpStream) -> io::
             _ => return Ok(opening),
         }
     }
+}
+
+pub(crate) fn is_mysql_greeting(bytes: &[u8]) -> bool {
+    matches!(bytes, [len, 0, 0, 0, 10, b'0'..=b'9', ..] if bytes.len() == usize::from(*len) + 4)
+}
+
+pub(crate) fn asks_postgresql_for_encryption(bytes: &[u8]) -> bool {
+    matches!(bytes, [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f | 0x30])
 }
 
 async fn pass(from: &mut TcpStream, to: &mut TcpStream, len: usize) -> io::Result<()> {

@@ -111,7 +111,7 @@ impl Ordered {
             !bytes.is_empty() && (!is_about_body || piece.part != Part::Framing || piece.is_last)
         };
         let first = self.pending.front_mut().filter(|_| piece.part != Part::Aside);
-        match first.and_then(|it| it.hit.take_if(is_due)).filter(|_| context.has_faults()) {
+        match first.and_then(|it| it.hit.take_if(is_due)).filter(Hit::is_live) {
             Some(hit) => self.harm_reply(hit, piece.part, bytes, context),
             None => context.out[CLIENT].write(bytes),
         }

@@ -21,6 +21,9 @@ const WAITING_MAX: usize = 128 << 10;
 const READ_MAX: usize = 32 << 10;
 /// How long a reply waits for that of its repetition. A server may serve one connection at a time.
 const REPEAT_LIMIT: Duration = Duration::from_secs(1);
+/// A reset would discard the bytes before it, which their sender takes for delivered. It waits until none has arrived for this long.
+const DRAIN_LIMIT: Duration = Duration::from_secs(3);
+const DRAIN_POLL: Duration = Duration::from_millis(5);
 
 type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 /// Opens another connection to the server.
@@ -33,6 +36,8 @@ pub struct Surroundings {
     /// Those of the client and of the server.
     pub keys: [Option<KeyFiles>; 2],
     pub dial: Dial,
+    /// Counts the bytes of a socket that are still on their way.
+    pub unacknowledged: fn(&TcpStream) -> usize,
 }
 
 impl std::fmt::Debug for Surroundings {
@@ -70,6 +75,18 @@ struct Side {
     is_gone: bool,
     /// What its next bytes wait for.
     waiting: Option<Task<()>>,
+    /// The bytes that a reset waits for, and since when they are so many.
+    draining: Option<(usize, Instant)>,
+}
+
+impl Side {
+    /// Whether a reset must still wait for this many bytes.
+    fn is_draining(&mut self, left: usize) -> bool {
+        self.draining.take_if(|(before, _)| left < *before);
+        left > 0
+            && !self.is_gone
+            && self.draining.get_or_insert_with(|| (left, Instant::now())).1.elapsed() < DRAIN_LIMIT
+    }
 }
 
 struct Relay {
@@ -106,7 +123,13 @@ impl Relay {
         }
         let (streams, connector): ([Box<dyn Stream>; 2], _) = match &around.keys {
             [of_client, Some(of_server)] if opening.is_tls => {
-                match tls::intercept((client, of_client.as_ref()), (server, of_server)).await {
+                match tls::intercept(
+                    (client, of_client.as_ref()),
+                    (server, of_server),
+                    &around.board.identities,
+                )
+                .await
+                {
                     Ok((client, server, connector)) => {
                         ([encrypted(client), encrypted(server)], Some(connector))
                     }
@@ -128,6 +151,7 @@ impl Relay {
             is_closed: false,
             is_gone: false,
             waiting: None,
+            draining: None,
         });
         Some(Relay { sides, session, around, connector, timer: None, buffer: vec![0; READ_MAX] })
     }
@@ -210,6 +234,11 @@ impl Relay {
         match out.queue.front_mut() {
             None => return Poll::Pending,
             Some(Out::Reset) => {
+                let left = (self.around.unacknowledged)(side.stream.tcp());
+                if side.is_draining(left) {
+                    side.waiting = Some(Box::pin(tokio::time::sleep(DRAIN_POLL)));
+                    return Poll::Ready(Ok(true));
+                }
                 let _ = side.stream.tcp().set_zero_linger();
                 return Poll::Ready(Ok(false));
             }

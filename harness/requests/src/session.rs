@@ -9,7 +9,7 @@ use crate::ordered::Ordered;
 use crate::outbox::{CLIENT, Out, Outbox, SERVER};
 use crate::protocols::{self, Guess};
 use crate::request::Request;
-use crate::{Board, Ends, ErrorReply, Filter, Harm, Opaque, Pick, Rule, When};
+use crate::{Board, Ends, ErrorReply, Filter, Harm, Kind, Opaque, Pick, Rule, When};
 
 /// How long the first bytes are held while they could be of a known protocol.
 const PATIENCE: Duration = Duration::from_millis(100);
@@ -26,16 +26,14 @@ pub(crate) struct Context {
     pub out: [Outbox; 2],
     /// Whether a fault has ended the connection.
     pub is_over: bool,
+    /// The kinds of its latest requests, if someone collects them.
+    pub heard: Option<Vec<Kind>>,
 }
 
 impl Context {
-    pub fn select(&self, request: &Request) -> Option<Hit> {
+    pub fn select(&mut self, request: &Request) -> Option<Hit> {
+        self.heard.iter_mut().for_each(|kinds| kinds.push(request.kind.clone()));
         self.board.select(self.ends, request, self.opened.elapsed() > KEPT)
-    }
-
-    /// Whether faults still apply. A reply can come long after its request was selected.
-    pub fn has_faults(&self) -> bool {
-        !self.board.is_healed()
     }
 
     /// Ends the connection, for the client in this way.
@@ -63,8 +61,14 @@ pub(crate) struct Session {
 
 impl Session {
     pub fn new(board: Arc<Board>, ends: Ends) -> Session {
-        let context =
-            Context { board, ends, opened: Instant::now(), out: Default::default(), is_over: false };
+        let context = Context {
+            board,
+            ends,
+            opened: Instant::now(),
+            out: Default::default(),
+            is_over: false,
+            heard: None,
+        };
         Session { context, state: State::Guessing(None), held: Default::default() }
     }
 

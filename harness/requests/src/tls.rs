@@ -4,8 +4,8 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{ResolvesClientCert, Resumption};
@@ -22,11 +22,32 @@ use rustls::{
 use tokio::net::TcpStream;
 use tokio_rustls::{LazyConfigAcceptor, TlsConnector, client, server};
 
-/// A certificate and its key, as PEM. They are read for each connection, because a set-up may make them or a program renew them.
+/// A certificate and its key, as PEM. They are read when they are needed, because a set-up may make them or a program renew them.
 #[derive(Clone, Debug)]
 pub struct KeyFiles {
     pub certificate: PathBuf,
     pub key: PathBuf,
+}
+
+/// The servers' keys that were read so far. A server goes on with its old one after its files are renewed.
+#[derive(Debug, Default)]
+pub(crate) struct Identities(Mutex<Vec<CertifiedKey>>);
+
+impl Identities {
+    /// The key for the chain that a server has presented.
+    fn find(&self, chain: &[CertificateDer<'static>], files: &KeyFiles) -> Result<CertifiedKey, Failure> {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_presented = |it: &&CertifiedKey| it.cert.first() == chain.first();
+        if !known.iter().any(|it| is_presented(&it)) {
+            known.push(files.load()?);
+        }
+        let file = files.certificate.display();
+        let found =
+            known.iter().find(is_presented).map(|it| CertifiedKey::new(chain.to_vec(), it.key.clone()));
+        found.ok_or_else(|| {
+            Failure::Ours(format!("the server presents another certificate than {file}; correct `tls`"))
+        })
+    }
 }
 
 pub(crate) enum Failure {
@@ -39,13 +60,11 @@ pub(crate) enum Failure {
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Failure {
         use rustls::AlertDescription::{HandshakeFailure, InsufficientSecurity, ProtocolVersion};
-        match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
             Some(
-                Error::PeerIncompatible(_)
-                | Error::AlertReceived(HandshakeFailure | InsufficientSecurity | ProtocolVersion),
-            ) => Failure::Ours(format!(
-                "the handshake failed ({error}); allow TLS 1.2 or 1.3 with ECDHE, or remove `tls`"
-            )),
+                error @ (Error::PeerIncompatible(_)
+                | Error::AlertReceived(HandshakeFailure | InsufficientSecurity | ProtocolVersion)),
+            ) => error.clone().into(),
             _ => Failure::Ended,
         }
     }
@@ -53,7 +72,9 @@ impl From<io::Error> for Failure {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
-        Failure::Ours(error.to_string())
+        Failure::Ours(format!(
+            "the handshake failed ({error}); allow TLS 1.2 or 1.3 with ECDHE on both sides, or remove `tls`"
+        ))
     }
 }
 
@@ -66,7 +87,7 @@ impl KeyFiles {
     fn load(&self) -> Result<CertifiedKey, Failure> {
         let (certificate, key) = (self.certificate.display(), self.key.display());
         // The parser's error may quote a line of the key.
-        let missing = |what: &str| Failure::Ours(format!("there is no {what}; correct `tls`"));
+        let missing = |what: &str| Failure::Ours(format!("there is no {what}; correct the path in the role"));
         let chain =
             CertificateDer::pem_file_iter(&self.certificate).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let chain = chain
@@ -102,14 +123,17 @@ impl Connector {
 pub(crate) async fn intercept(
     (client, of_client): (TcpStream, Option<&KeyFiles>),
     (server, of_server): (TcpStream, &KeyFiles),
+    identities: &Identities,
 ) -> Result<(server::TlsStream<TcpStream>, client::TlsStream<TcpStream>, Connector), Failure> {
-    let (mut identity, provider) = (of_server.load()?, Arc::new(provider()));
     let caller = Arc::new(Caller {
         identity: of_client.map(KeyFiles::load).transpose()?.map(Arc::new),
         is_asked: false.into(),
     });
     let start = LazyConfigAcceptor::new(Acceptor::default(), client).await?;
-    let hello = start.client_hello();
+    let (hello, mut provider) = (start.client_hello(), provider());
+    // Otherwise the proxy would join two programs that have no version or cipher in common.
+    provider.cipher_suites.retain(|it| hello.cipher_suites().contains(&it.suite()));
+    let provider = Arc::new(provider);
     let builder =
         ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
     let mut config = builder
@@ -123,13 +147,7 @@ pub(crate) async fn intercept(
     let connector = Connector(Arc::new(config).into(), name.unwrap_or(std::net::Ipv4Addr::LOCALHOST.into()));
     let server = connector.connect(server).await?;
     let chain = server.get_ref().1.peer_certificates().unwrap_or_default();
-    if chain.first() != identity.cert.first() {
-        let file = of_server.certificate.display();
-        return Err(Failure::Ours(format!(
-            "the server presents another certificate than {file}; correct `tls`"
-        )));
-    }
-    identity.cert = chain.to_vec();
+    let identity = identities.find(chain, of_server)?;
     let is_asked = caller.is_asked.load(Ordering::Relaxed);
     let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     let builder = if is_asked {
@@ -143,7 +161,7 @@ pub(crate) async fn intercept(
     let client = start.into_stream(Arc::new(config)).await?;
     let presented = client.get_ref().1.peer_certificates().and_then(<[_]>::first);
     if is_asked && presented != caller.identity.as_ref().and_then(|it| it.cert.first()) {
-        let cure = "make `tls` of the caller's role name the certificate that it presents, or remove `tls` from the server's";
+        let cure = "make `client_tls` of the caller's role name the certificate that it presents, or remove `tls` from the server's";
         return Err(Failure::Ours(format!("the server asks for a client certificate; {cure}")));
     }
     Ok((client, server, connector))

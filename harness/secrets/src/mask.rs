@@ -9,7 +9,7 @@ use aho_corasick::{AhoCorasick, Input, MatchKind};
 use crate::Secret;
 use crate::encodings::spellings;
 use crate::find::passwords;
-use crate::secret::{BYTES_MIN, Scope, UNNAMED_BYTES_MIN, is_ordinary};
+use crate::secret::{BYTES_MIN, GUESSED_BYTES_MIN, Scope, UNNAMED_BYTES_MIN, is_ordinary};
 
 /// Long lines are cut in quotes and wrapped in encodings, so a long secret is also masked in parts of this length.
 const PART_BYTES: usize = 24;
@@ -66,6 +66,11 @@ impl Mask {
                     .windows(PIECE_BYTES)
                     .filter(|it| is_token && str::from_utf8(it).is_ok_and(|it| !is_ordinary(it)));
                 pieces.for_each(|piece| mask.insert(piece, scope.min(Scope::Reports)));
+                let segments =
+                    route_segments(line).filter(|_| secret.is_sensitive() && secret.value.trim() == line);
+                for segment in segments.filter(|it| !public.iter().any(|name| name.contains(it))) {
+                    mask.insert(format!("/{segment}").as_bytes(), scope.min(Scope::Reports));
+                }
                 let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
                 let parts = line.as_bytes().chunks_exact(PART_BYTES).filter(|_| has_parts);
                 for text in parts.filter_map(|part| str::from_utf8(part).ok()).chain([line]) {
@@ -157,21 +162,15 @@ impl Mask {
 
     /// Replaces each byte of a secret with `*`, and says whether there was one.
     pub fn bytes(&self, bytes: &mut [u8]) -> bool {
-        self.overwrite(bytes, b'*')
+        overwrite(&self.places(bytes), bytes, b'*')
     }
 
-    /// Replaces each byte of a secret with `x`, and says whether there was one.
+    /// Replaces each byte of a secret with `x`, and says whether there was one. Certificates stay whole, although a private key shares its
+    /// public part with them.
     pub fn blank(&self, bytes: &mut [u8]) -> bool {
-        self.overwrite(bytes, b'x')
-    }
-
-    fn overwrite(&self, bytes: &mut [u8], with: u8) -> bool {
-        let places = self.places(bytes);
-        for place in &places {
-            // The zeros of UTF-16 stay, so that the file remains text.
-            bytes[place.clone()].iter_mut().filter(|byte| **byte != 0).for_each(|byte| *byte = with);
-        }
-        !places.is_empty()
+        let (mut places, public) = (self.places(bytes), certificates(bytes));
+        places.retain(|place| !public.iter().any(|it| it.start <= place.start && place.end <= it.end));
+        overwrite(&places, bytes, b'x')
     }
 
     /// The text without secrets and without the values of settings.
@@ -193,12 +192,60 @@ impl Mask {
     }
 }
 
+/// The parts of a secret with slashes that the route of a request keeps when it drops the others: those without digits.
+fn route_segments(secret: &str) -> impl Iterator<Item = &str> {
+    let is_path = secret.starts_with(['/', '.', '~']) || secret.contains("://");
+    secret.split('/').filter(move |it| {
+        (GUESSED_BYTES_MIN..secret.len()).contains(&it.len())
+            && it.bytes().all(|c| c.is_ascii_alphabetic() || b"-_".contains(&c))
+            && !(is_ordinary(it) && (is_path || is_ordinary(secret)))
+    })
+}
+
+fn overwrite(places: &[Range<usize>], bytes: &mut [u8], with: u8) -> bool {
+    for place in places {
+        // The zeros of UTF-16 stay, so that the file remains text.
+        bytes[place.clone()].iter_mut().filter(|byte| **byte != 0).for_each(|byte| *byte = with);
+    }
+    !places.is_empty()
+}
+
+/// The places of the certificates in PEM.
+fn certificates(bytes: &[u8]) -> Vec<Range<usize>> {
+    const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
+    let body = |start: usize| {
+        let len =
+            bytes[start..].iter().position(|c| !c.is_ascii_alphanumeric() && !b"+/=\r\n".contains(c))?;
+        bytes[start + len..].starts_with(b"-----END CERTIFICATE-----").then_some(start..start + len)
+    };
+    memchr::memmem::find_iter(bytes, BEGIN).filter_map(|at| body(at + BEGIN.len())).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn of(name: &str, value: &str) -> Mask {
         Mask::new(&[Secret::variable(name, value)], &[])
+    }
+
+    #[test]
+    fn a_certificate_keeps_what_it_shares_with_its_key() {
+        let file = |key: &str| {
+            format!("-----BEGIN CERTIFICATE-----\nMIITiger55abc\n-----END CERTIFICATE-----\n{key}")
+                .into_bytes()
+        };
+        let mut bytes = file("Tiger55abc");
+        of("TLS_SECRET", "Tiger55abc").blank(&mut bytes);
+        assert_eq!(bytes, file("xxxxxxxxxx"));
+    }
+
+    #[test]
+    fn the_part_of_a_secret_that_a_route_keeps_is_masked() {
+        assert_eq!(
+            of("HOOK_TOKEN", "T01/bPxRfiCYqZ/9z").text("POST /hook/*/bPxRfiCYqZ/*"),
+            "POST /hook/************/*"
+        );
     }
 
     #[test]

@@ -22,6 +22,7 @@ mod backtrace;
 mod birth;
 pub mod calls;
 mod crash;
+mod decoders;
 mod disk;
 mod fence;
 mod gaps;

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use squall_kernel::{BEGIN, Happened, Kernel, TrafficEvent};
 
+use crate::decoders::Decoders;
 use crate::readable::text_of;
 
 /// Its name in a run's folder.
@@ -44,7 +45,7 @@ pub struct Sent {
     pub bytes: u64,
     /// Whether `text` has all their printable words.
     pub is_whole: bool,
-    /// The printable words of their beginning; empty for binary data.
+    /// The printable words of their beginning, except for binary data. The kinds of their requests come first, unless the words have them.
     pub text: String,
 }
 
@@ -102,6 +103,7 @@ pub(crate) struct Tap {
     traffic: Traffic,
     /// For each socket, the messages on their way to it: the place of their end in its stream, and their index.
     under_way: BTreeMap<u32, VecDeque<(u64, usize)>>,
+    decoders: Decoders,
     text_bytes: usize,
     /// Whether events are missing. Stories say what did not happen, so a part of the traffic is of no use.
     has_gap: bool,
@@ -140,6 +142,15 @@ impl Tap {
         let is_text = printable as f64 >= PRINTABLE * head.len() as f64;
         let (text, is_whole) =
             (if is_text { text_of(head, is_cut) } else { String::new() }, is_text && !is_cut);
+        let text = if matches!(event.what, Happened::Sent) {
+            self.decoders.name(
+                [0, 1].map(|end| (event.ports[end], event.hosts[end])),
+                (!is_cut).then_some(head),
+                text,
+            )
+        } else {
+            text
+        };
         self.text_bytes += text.len();
         let (hosts, ports, bytes) = (event.hosts, event.ports, event.len as u64);
         messages.push(Sent { at, arrived, hosts, ports, bytes, is_whole, text });

@@ -121,7 +121,7 @@ impl Selection {
             Pick::Share(share) => format!("{} % of the requests", (share * 1000.0).round() / 10.0),
             Pick::First(1) => "the first request".to_owned(),
             Pick::First(count) => format!("the first {count} requests"),
-            Pick::Nth(number) => format!("number {number} of the requests"),
+            Pick::Nth(number) => format!("request {number}"),
         };
         let words = Vec::from_iter(
             [&self.method, &self.route, &self.command].into_iter().filter_map(Option::as_deref),

@@ -170,6 +170,7 @@ fn faults(out: &mut String, faults: &[FaultResult]) {
         nodes.sort();
         let what = match fault.evidence.get(AIM).and_then(|aim| aim.as_str()) {
             Some(aim) => format!("{} ({aim})", fault.kind),
+            None if nodes.is_empty() => fault.kind.clone(),
             None => format!("{} on {}", fault.kind, nodes.join(", ")),
         };
         let mut text = format!("{:>7.1}–{end} s  {what}{effect}", fault.start_seconds);

@@ -1,4 +1,4 @@
-//! The keys of a role that only faults use: `tls` and `faults`.
+//! The keys of a role that only faults use.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,9 +18,12 @@ section! {
     /// The keys of a role that only faults use.
     #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct ForFaults as "ForFaults" {
-        /// What its programs present in TLS. With it, faults on requests see through the encryption.
+        /// What its servers present in TLS. With it, faults on requests see through the encryption.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub tls: Option<TlsOf> => optional TlsOf,
+        /// What its programs present to a server that asks for a client certificate.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub client_tls: Option<TlsOf> => optional TlsOf,
         /// Faults of your own by name, which begins with `own-`.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         pub faults: BTreeMap<String, OwnFaultOf> => optional OwnFaults,
@@ -56,19 +59,21 @@ section! {
 pub struct OwnFaults(pub Map<OwnFaultOf>);
 
 impl ForFaults {
-    pub const KEYS: [&str; 2] = ["tls", "faults"];
+    pub const KEYS: [&str; 3] = ["tls", "client_tls", "faults"];
 
-    /// `dir` is the description's folder, which for a shipped system is not that of `part`.
+    /// Those of its clients and of its servers. `dir` is the description's folder, which for a shipped system is not that of `part`.
     pub(super) fn key_files(
         &self,
         part: &Part,
         dir: &Path,
         node: usize,
         layout: &Layout,
-    ) -> Option<KeyFiles> {
-        let (tls, values) = (self.tls.as_ref()?, part.values(node, layout));
-        let [certificate, key] = [&tls.certificate, &tls.key].map(|path| dir.join(path.render(&values)));
-        Some(KeyFiles { certificate, key })
+    ) -> [Option<KeyFiles>; 2] {
+        [&self.client_tls, &self.tls].map(|tls| {
+            let (tls, values) = (tls.as_ref()?, part.values(node, layout));
+            let [certificate, key] = [&tls.certificate, &tls.key].map(|path| dir.join(path.render(&values)));
+            Some(KeyFiles { certificate, key })
+        })
     }
 
     pub(super) fn commands(

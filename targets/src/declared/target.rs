@@ -363,7 +363,7 @@ impl Described for Declared {
         self.published_ports().0
     }
 
-    fn tls(&self, node: usize, layout: &Layout) -> Option<KeyFiles> {
+    fn tls(&self, node: usize, layout: &Layout) -> [Option<KeyFiles>; 2] {
         self.system.roles[self.place(node)].for_faults.key_files(
             self.part(node),
             &self.system.whole.dir,

@@ -80,11 +80,17 @@ async fn serve(diversion: Box<dyn Diversion>) -> io::Result<()> {
     loop {
         let (halves, board) = (diversion.next().await?, board.clone());
         let dial: Dial = Box::new(|| Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }));
-        tokio::spawn(async {
+        tokio::spawn(async move {
             relay(
                 halves.client,
                 halves.server.await?,
-                Surroundings { board, ends: ENDS, keys: [None, None], dial },
+                Surroundings {
+                    board,
+                    ends: ENDS,
+                    keys: [None, None],
+                    dial,
+                    unacknowledged: halves.unacknowledged,
+                },
             )
             .await;
             io::Result::Ok(())

@@ -22,7 +22,7 @@ use crate::systems;
 use crate::yaml::{Complaint, Key, Node, Tree, text, whole};
 
 /// The keys of a role that has a `system`.
-const WITH_SYSTEM: [&str; 11] = [
+const WITH_SYSTEM: [&str; 12] = [
     "system",
     "options",
     "count",
@@ -33,6 +33,7 @@ const WITH_SYSTEM: [&str; 11] = [
     "healed",
     "state",
     "tls",
+    "client_tls",
     "faults",
 ];
 /// The keys of a role that runs once, beside those of an image.

@@ -250,6 +250,9 @@ fn judge_log(
     consistency: Option<&str>,
     Log { mut history, mut skipped, ending }: Log,
 ) -> Result<JudgedLog, Error> {
+    if let Some(note) = history.notes.iter().find(|note| note.kind == squall_requests::Board::TROUBLE) {
+        return Err(Error::Config(super::target_folder::restore(&note.text, dir)));
+    }
     if let Some(torn) = ending.torn {
         (skipped.bytes, skipped.reason) = torn;
     }

@@ -89,7 +89,7 @@ async fn accept(diversion: Box<dyn Diversion>, board: Arc<Board>, deployment: Ar
 }
 
 async fn serve(
-    Halves { from, to: (to, address), client, server }: Halves,
+    Halves { from, to: (to, address), client, server, unacknowledged }: Halves,
     board: Arc<Board>,
     deployment: Arc<Deployment>,
 ) {
@@ -97,15 +97,18 @@ async fn serve(
     let from = if let Endpoint::Node(node) = from { Some(node) } else { None };
     // A job's host is no part of the cluster, so no fault looks into its connections.
     let is_of_job = from.unwrap_or(0).max(to) >= deployment.nodes.len();
+    let described = deployment.target.described().filter(|_| !is_of_job);
     let keys =
-        |node: usize| deployment.target.described().filter(|_| !is_of_job)?.tls(node, &deployment.layout);
+        |node| described.zip(node).map(|(it, node)| it.tls(node, &deployment.layout)).unwrap_or_default();
+    let ([of_client, _], [_, of_server]) = (keys(from), keys(Some(to)));
     let (net, slot) = (deployment.net.clone(), deployment.workers);
     let dial: Dial = Box::new(move || {
         let net = net.clone();
         Box::pin(async move { net.connect(slot, address).await })
     });
     let ends = Ends { from, to, port: address.port() };
-    relay(client, server, Surroundings { board, ends, keys: [from.and_then(keys), keys(to)], dial }).await;
+    relay(client, server, Surroundings { board, ends, keys: [of_client, of_server], dial, unacknowledged })
+        .await;
     if let Err(e) = deployment.check_proxy() {
         deployment.stop.stop(&e.to_string());
     }

@@ -101,12 +101,17 @@ class Server(ThreadingHTTPServer):
 
 server, api = Server(("", 7000), Handler), http.client.HTTPConnection("api")
 tls = ssl.create_default_context(cafile=PEM) if "tls" in SETTINGS else None
+if tls and "mutual" in SETTINGS:
+    tls.load_cert_chain(PEM)
 if IS_API:
     journal = os.open("journal", os.O_RDWR | os.O_APPEND | os.O_CREAT)
     os.fsync(os.open(".", os.O_RDONLY))
     if tls:
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(PEM)
+        if "mutual" in SETTINGS:
+            tls.load_verify_locations(PEM)
+            tls.verify_mode = ssl.CERT_REQUIRED
         server.socket = tls.wrap_socket(server.socket, True, False)
 while "worker" in SETTINGS and os.fork():
     os.wait()

@@ -6,7 +6,7 @@ use squall_cluster::Endpoint;
 
 use super::{Forwarder, HEADROOM, framed};
 use crate::diversion::{Ends, Turn};
-use crate::packet::{self, SYN, View};
+use crate::packet::{self, ACK, SYN, View};
 
 impl Forwarder {
     /// The ends of a frame, and its flags and sequence number if it is TCP. `None` if nothing is translated.
@@ -50,9 +50,12 @@ impl Forwarder {
         else {
             return false;
         };
-        let link = &mut self.table.lock()[way.link];
+        let mut links = self.table.lock();
+        // The proxy answers a server's keepalive, which would have crossed the link both ways.
+        links[way.back].flows.see((ports.1, ports.0), ACK, self.clock);
+        let link = &mut links[way.link];
         let (is_down, is_silent) =
-            (link.policy_for(Some(ports)).down, link.flows.forgotten(ports) == Some(false));
+            (link.policy_for(Some(ports)).down, link.flows.see(ports, ACK, self.clock) == Some(false));
         link.counters.cut += u64::from(is_down);
         link.counters.silenced += u64::from(is_silent);
         is_down || is_silent

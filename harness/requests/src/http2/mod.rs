@@ -36,6 +36,8 @@ struct Stream {
     has_ended: [bool; 2],
     /// Whether squall has ended it, so that its frames are dropped.
     is_dead: bool,
+    /// Whether the server's headers were dropped, because an error replaces them.
+    lacks_headers: bool,
     /// Its request on a connection of its own, if it is to be repeated.
     copy: Vec<u8>,
 }
@@ -152,7 +154,7 @@ impl Multiplexed {
         Ok(Some(len))
     }
 
-    fn open(&mut self, first: Frame<'_>, headers: &Headers, context: &Context) {
+    fn open(&mut self, first: Frame<'_>, headers: &Headers, context: &mut Context) {
         self.newest = first.stream;
         let Some(hit) = context.select(&request(headers)) else { return };
         self.is_changed = true;
@@ -190,6 +192,8 @@ impl Multiplexed {
             // A server of gRPC may send its headers before it acts.
             _ => this.ends_stream() || !content.is_empty(),
         };
+        // Once the server's headers were held back, the error must follow.
+        stream.hit.take_if(|hit| !stream.lacks_headers && !hit.is_live());
         let mut passed = 0;
         if let Some(hit) = stream.hit.take_if(is_due) {
             passed = self.harm(hit, stream, (side, this), bytes, context);
@@ -201,6 +205,7 @@ impl Multiplexed {
                 stream.copy.extend(frame(DATA, this.ends_stream().into(), 1, content));
                 stream.hit.take_if(|_| stream.copy.len() > REPEATED_MAX);
             }
+            stream.lacks_headers |= is_replaced;
             if !stream.is_dead && !is_replaced {
                 return self.send(1 - side, this.stream, bytes, context);
             }
@@ -240,7 +245,7 @@ impl Multiplexed {
                 return 0;
             }
             Harm::Repeat => {
-                if stream.has_ended[CLIENT] && context.has_faults() {
+                if stream.has_ended[CLIENT] {
                     context.out[CLIENT].push(Out::Repeat(std::mem::take(&mut stream.copy), hit));
                 }
                 self.send(CLIENT, id, bytes, context);

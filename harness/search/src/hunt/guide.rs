@@ -36,8 +36,6 @@ const FOR_NEW_PLACES: [(Scenario, &str); 3] = [
 ];
 const NEW_PLACES_FACTOR: f64 = 2.5;
 const SHARE_OF_TEARS: f64 = 0.5;
-/// Until the sweep has tried everything once, it gets at least one of so many runs.
-const SWEEP_EVERY: u64 = 2;
 
 /// A run that is about to start.
 #[derive(Clone, Debug)]
@@ -160,9 +158,7 @@ impl<'a> Guide<'a> {
             _ => state.behaviours.get(&target).map_or(1.0, |it| it.worth(track)),
         };
         let own = self.tracks.iter().filter(|track| track.target == target);
-        // The first round of a system with several roles is long, and the sweep would wait for its end.
-        let is_sweep_due = self.picks.is_multiple_of(SWEEP_EVERY)
-            && state.behaviours.get(&target).is_some_and(|it| it.sweep.has_untried());
+        let is_sweep_due = state.behaviours.get(&target).is_some_and(|it| it.sweep.is_due(self.picks));
         if let Some(sweep) =
             own.clone().find(|it| is_sweep_due && it.scenario == Scenario::Requests && it.is_brief)
         {

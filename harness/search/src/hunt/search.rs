@@ -125,6 +125,7 @@ impl<'a> Search<'a> {
     }
 
     async fn follow_up(&mut self) -> anyhow::Result<()> {
+        self.warn_of_unswept();
         self.shrink_the_rest().await?;
         self.ask_the_real_kernel().await?;
         self.try_the_test().await

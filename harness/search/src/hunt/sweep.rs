@@ -1,6 +1,6 @@
 //! The sweep of what roles ask of each other: each kind of request, each pool and each name fails once in each way.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -15,6 +15,9 @@ const TRIALS_MAX: usize = 2000;
 const BATCH_MAX: usize = 6;
 /// A failing run counts as so many tries, so that a finding does not starve the others.
 const FAILURE: u32 = 4;
+/// Until each way was tried, other scenarios get only one of so many runs. Until each trial was, the sweep gets one of so many.
+const OTHERS_EVERY: u64 = 4;
+const SWEEP_EVERY: u64 = 3;
 
 /// One way to fail, aimed at one thing.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -101,20 +104,32 @@ impl Sweep {
         self.surveys > 0 && self.trials.is_empty()
     }
 
-    pub fn has_untried(&self) -> bool {
-        self.trials.iter().any(|(_, tries)| *tries == 0)
+    /// Whether the hunt's run with this number is the sweep's. Its usual share would wait for the first round of all other
+    /// scenarios, which is long with several roles.
+    pub fn is_due(&self, pick: u64) -> bool {
+        if self.tries_by_way().values().any(|tries| *tries == 0) {
+            !pick.is_multiple_of(OTHERS_EVERY)
+        } else {
+            pick.is_multiple_of(SWEEP_EVERY) && self.untried().next().is_some()
+        }
     }
 
-    /// The trials of the next run: some of those that were tried least, of the fault that was tried least.
+    fn tries_by_way(&self) -> HashMap<(&str, &Json), u32> {
+        let mut sums = HashMap::new();
+        self.trials.iter().for_each(|(it, tries)| *sums.entry((&*it.fault, &it.way)).or_default() += tries);
+        sums
+    }
+
+    /// The fault of each trial that no run has had.
+    pub fn untried(&self) -> impl Iterator<Item = &str> {
+        self.trials.iter().filter(|(_, tries)| *tries == 0).map(|(trial, _)| &*trial.fault)
+    }
+
+    /// The trials of the next run: some of those that were tried least, in the way that was tried least.
     pub fn next(&self) -> Option<Batch> {
-        let mut by_fault = BTreeMap::<&str, (u32, u32)>::new();
-        for (trial, tries) in &self.trials {
-            let (sum, count) = by_fault.entry(&trial.fault).or_default();
-            (*sum, *count) = (*sum + tries, *count + 1);
-        }
-        let progress = |fault: &str| 100 * by_fault[fault].0 / by_fault[fault].1;
+        let by_way = self.tries_by_way();
         let (first, round) =
-            self.trials.iter().min_by_key(|(trial, tries)| (*tries, progress(&trial.fault)))?;
+            self.trials.iter().min_by_key(|(it, tries)| (*tries, by_way[&(&*it.fault, &it.way)]))?;
         let alike = self
             .trials
             .iter()
@@ -161,7 +176,7 @@ mod tests {
         }
         assert_eq!(
             tried,
-            [r#"request-error "COMMIT" null"#, "new-address null null", r#"request-error "COMMIT" "after""#]
+            [r#"request-error "COMMIT" null"#, r#"request-error "COMMIT" "after""#, "new-address null null"]
         );
     }
 }

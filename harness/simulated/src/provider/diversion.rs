@@ -9,7 +9,7 @@ use squall_cluster::Endpoint;
 use squall_cluster::connections::{Diversion, Halves};
 use squall_kernel::address::{Addresses, NODES, UNBOUND};
 use squall_kernel::own;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::within;
 
@@ -40,7 +40,15 @@ impl Diversion for Queue {
             from: from.checked_sub(NODES).map_or(Endpoint::Node(from), Endpoint::Client),
             to: (self.place(to), (to.ip().to_canonical(), to.port()).into()),
             client,
+            unacknowledged,
             server: Box::pin(async { Ok(server) }),
         })
     }
+}
+
+fn unacknowledged(socket: &TcpStream) -> usize {
+    let mut bytes: libc::c_int = 0;
+    // SAFETY: the call writes one `int`.
+    unsafe { libc::ioctl(socket.as_raw_fd(), libc::TIOCOUTQ, &raw mut bytes) };
+    bytes as usize
 }

@@ -1,5 +1,6 @@
 //! What follows the search: harms if it has found nothing, and second opinions on what it has found.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use squall_reports::hunt::Finding;
@@ -14,6 +15,20 @@ const PART: u32 = 10;
 const OPINION_LIMIT: Duration = Duration::from_secs(60);
 
 impl Search<'_> {
+    /// Warns of what the sweep of requests has not tried yet.
+    pub(super) fn warn_of_unswept(&mut self) {
+        const UNFINISHED: &str = "the sweep of requests is unfinished";
+        let (state, report) = (&self.record.state, &mut self.record.report);
+        report.warnings.retain(|it| !it.starts_with(UNFINISHED));
+        let faults = BTreeSet::from_iter(state.behaviours.values().flat_map(|it| it.sweep.untried()));
+        if !faults.is_empty() && report.new_findings().next().is_none() {
+            let warning =
+                format!("{UNFINISHED} for `{}`; go on with `--resume`", Vec::from_iter(faults).join("`, `"));
+            self.observer.hunt_noted(&format!("warning: {warning}"));
+            report.warnings.push(warning);
+        }
+    }
+
     /// Tries whether the test can fail, if the hunt might pass otherwise.
     pub(super) async fn try_the_test(&mut self) -> anyhow::Result<()> {
         let report = &self.record.report;

@@ -1,7 +1,13 @@
 """Answers with how often it has had a path, and from whom, followed by 300 kB."""
 
+import fcntl
+import os
+import socket
 import ssl
+import struct
 import sys
+import termios
+import time
 from collections import Counter
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -19,6 +25,12 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Length", len(body))
         self.end_headers()
         self.wfile.write(body)
+        if self.path == "/abort":
+            while any(fcntl.ioctl(self.request, termios.TIOCOUTQ, bytes(4))):
+                time.sleep(0.001)
+            linger = struct.pack("ii", 1, 0)
+            self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
+            os.close(self.request.detach())
 
 
 server = ThreadingHTTPServer(("", 9000), Handler)

@@ -1,8 +1,10 @@
 """Measures faults on requests with real drivers. A wrong effect ends the program."""
 
 import http.client
+import json
 import socket
 import ssl
+import subprocess
 import sys
 import time
 import unittest
@@ -44,7 +46,27 @@ def web(api):
         same(times(path), 1)
         case.assertGreater(time.monotonic() - begun, 0.2)
     raises(http.client.IncompleteRead, send("/cut").read)
+    api.close()
+    # The server resets the connection once its reply is acknowledged.
+    reply = send("/abort")
+    while reply.length:
+        case.assertTrue(reply.read(30_000))
+        time.sleep(0.02)
     raises(ConnectionRefusedError, socket.create_connection, ("server", 1))
+
+
+def grpc():
+    def etcdctl(*words):
+        command = ["etcdctl", "--endpoints=server:2379", "-wjson", *words]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+
+    same(etcdctl("put", "a", "1").returncode, 0)
+    wait()
+    for error in "ResourceExhausted", "Unavailable", "RST_STREAM":
+        case.assertIn(error, etcdctl("put", "a", "1").stderr)
+    same(etcdctl("put", "a", "1").returncode, 0)
+    # The client retries a read on the same connection.
+    same(json.loads(etcdctl("get", "a").stdout)["kvs"][0]["version"], 5)
 
 
 def cache():
@@ -112,6 +134,7 @@ unverified = ssl._create_unverified_context()
 {
     "http": lambda: web(http.client.HTTPConnection("server:9000")),
     "tls": lambda: web(http.client.HTTPSConnection("server:9000", context=unverified)),
+    "grpc": grpc,
     "redis": cache,
     "postgresql": postgresql,
     "mariadb": mariadb,

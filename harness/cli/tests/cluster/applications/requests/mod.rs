@@ -23,6 +23,16 @@ const WEB: &[&str] = &[
     "{slow-request: {route: /body, when: body, delay: 200ms}}",
     "{cut-reply: {contains: cut}}",
 ];
+const ETCD: &str = "{ports: {rpc: 2379}, ready: {port: rpc}, env: {ETCD_UNSUPPORTED_ARCH: arm64}, \
+                    command: 'etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://server:2379'}";
+const GRPC: &[&str] = &[
+    "{request-error: {method: Put, error: RESOURCE_EXHAUSTED, nth: 1}}",
+    "{request-error: {method: Put, when: after, nth: 2}}",
+    "{cut-reply: {method: Put, nth: 3}}",
+    "{repeat-request: {method: Put, nth: 4}}",
+    "{request-error: {route: /etcdserverpb.KV/Range, first: 2}}",
+    "{slow-request: {method: Range, when: body, delay: 100ms, nth: 3}}",
+];
 const REDIS: &[&str] = &[
     "{request-error: {command: INCRBY, first: 1}}",
     "{request-error: {command: SADD, error: OOM}}",
@@ -46,7 +56,7 @@ pub fn tests() -> Vec<Test> {
         clusters("local_requests_fail_as_asked", || fail_as_asked("local", "tls")).needs(can(LinkQuality)),
         Test::new("faults_that_meet_no_requests_or_lookups_say_so", without_traffic),
         Test::new("requests_that_tls_hides_are_named", hidden_by_tls),
-        Test::new("etcd_survives_faults_on_its_requests", over_grpc).needs(etcd),
+        simulated("grpc").needs(etcd).needs_program("etcdctl", "etcd-client"),
     ]);
     tests.map(|test| test.needs(missing_systems).needs_program("openssl", "openssl")).collect()
 }
@@ -82,6 +92,7 @@ fn fail_as_asked(provider: &str, protocol: &str) {
     let (server, faults) = match protocol {
         "http" => (format!("{{{API}]}}"), WEB),
         "tls" => (format!("{{{API}, tls], {CERTIFY}, {KEYS}}}"), WEB),
+        "grpc" => (ETCD.to_owned(), GRPC),
         "redis" => (protocol.to_owned(), REDIS),
         _ => (protocol.to_owned(), SQL),
     };
@@ -116,28 +127,4 @@ fn hidden_by_tls() {
     let wrong = format!("{{{API}, tls], {CERTIFY}, tls: {{certificate: '{{data}}/both.pem', key: api.py}}}}");
     let done = call("simulated", "tls", &wrong, &WEB[..1]).done;
     assert!(done.code > Some(2) && done.stderr.contains("there is no unencrypted key"), "{}", done.stderr);
-}
-
-fn over_grpc() {
-    let store = tempfile::tempdir().expect("a folder");
-    let faults = [
-        "request-error: {",
-        "request-error: {when: after,",
-        "cut-reply: {",
-        "repeat-request: {method: Range,",
-    ]
-    .map(str::to_owned);
-    let delays =
-        ["before", "after", "body"].map(|when| format!("slow-request: {{delay: 30ms, when: {when},"));
-    let steps = Vec::from_iter(
-        faults
-            .iter()
-            .chain(&delays)
-            .map(|it| format!("{{at: 0s, for: 3s, fault: {{{it} protocol: grpc, share: 0.1}}}}}}")),
-    );
-    let keys = "provider: simulated\nseed: 1\nnodes: 1\nrate: 100\nconcurrency: 4\nwarm_up: 500ms\ntime_limit: 3s\ntargets: [etcd]";
-    let file = store.path().join("campaign.yaml");
-    std::fs::write(&file, format!("{keys}\nschedule: [{}]", steps.join(", "))).expect("a file");
-    let run = Run { done: finish(run(store.path(), &[]).arg(file)), store };
-    assert_eq!(effective(run.assert(0, "got UNAVAILABLE").result()), steps.len(), "{}", run.done.stderr);
 }

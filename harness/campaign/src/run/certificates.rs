@@ -2,12 +2,11 @@
 //!
 //! The date follows from the files alone, so a seed gives the same run on any day.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use squall_cluster::container::MountSource;
@@ -36,7 +35,6 @@ const COMPLAINTS: [&str; 6] = [
 ];
 /// The beginning of a log that is searched for them.
 const LOG_BYTES: u64 = 64 << 10;
-const CURE: &str = "choose another date with `start_time` in the campaign";
 
 /// A file, and the period of one of its certificates.
 type Certificate = (PathBuf, Range<SystemTime>);
@@ -45,8 +43,8 @@ fn usual() -> SystemTime {
     UNIX_EPOCH + Duration::from_nanos(squall_simulated::internal::EPOCH)
 }
 
-/// The `given` date, or else the best for the system's certificates unless that is the usual one. Warns if one is not valid then.
-pub(super) fn date_for(system: &System, given: Option<String>) -> Option<String> {
+/// The certificates that the roles name, and all those of the project.
+fn of_system(system: &System) -> [Vec<Certificate>; 2] {
     let mounts = system.roles.iter().filter_map(|role| role.image.as_ref()).flat_map(|image| &image.mounts);
     let mounted = mounts
         .filter_map(|it| if let MountSource::Machine(path) = &it.source { Some(path.clone()) } else { None });
@@ -54,20 +52,38 @@ pub(super) fn date_for(system: &System, given: Option<String>) -> Option<String>
     let values = [("dir".to_owned(), dir.display().to_string())].into();
     let keys =
         system.roles.iter().flat_map(|role| [&role.for_faults.tls, &role.for_faults.client_tls]).flatten();
-    let named = find(keys.map(|it| dir.join(it.certificate.render(&values))).filter(|path| path.is_file()));
-    let all = find(mounted.chain([dir.clone()]));
-    let date = match &given {
-        Some(text) => UNIX_EPOCH + Duration::from_nanos(date::parse(text).unwrap_or_default() as u64),
-        None => best(&named, &all),
-    };
-    if let Some((file, period)) = named.iter().chain(&all).find(|(_, period)| !period.contains(&date)) {
-        let [date, from, until] = [date, period.start, period.end].map(date::format);
-        warn_once(format!(
-            "the simulation begins at {date}, but {} is valid from {from} to {until}; if it is used, {CURE}",
-            file.display()
-        ));
-    }
-    given.or_else(|| (date != usual()).then(|| date::format(date)))
+    let named = keys.map(|it| dir.join(it.certificate.render(&values))).filter(|path| path.is_file());
+    [find(named), find(mounted.chain([dir.clone()]))]
+}
+
+/// The best date for the system's certificates, unless that is the usual one.
+pub(super) fn date_for(system: &System) -> Option<String> {
+    let [named, all] = of_system(system);
+    Some(best(&named, &all)).filter(|date| *date != usual()).map(date::format)
+}
+
+/// Names the date of the run in `dir` and the cure, if that is not today and a certificate does not fit it.
+pub(super) fn warning(dir: &Path, system: &System, is_simulated: bool) -> Option<String> {
+    let plan = super::simulation::read_plan(&dir.join("run.yaml")).ok()?;
+    let given = plan.provider.start_time().and_then(|text| date::parse(text).ok());
+    let [named, all] = (is_simulated || given.is_some()).then(|| of_system(system))?;
+    let date =
+        given.map_or_else(|| best(&named, &all), |nanos| UNIX_EPOCH + Duration::from_nanos(nanos as u64));
+    // Any other file may be meant to be invalid.
+    let meant = named.iter().chain(all.iter().filter(|(_, period)| period.contains(&SystemTime::now())));
+    let unfit = meant.filter(|(_, period)| !period.contains(&date)).map(|(file, period)| {
+        format!(
+            "{} is valid from {} to {}",
+            file.display(),
+            date::format(period.start),
+            date::format(period.end)
+        )
+    });
+    let why = unfit.chain(complaint(dir).map(|words| format!("a program has logged “{words}”"))).next()?;
+    Some(format!(
+        "the run begins at {}, but {why}; choose another date with `start_time` in the campaign",
+        date::format(date)
+    ))
 }
 
 /// The date at which the most certificates are valid, above all the `named` ones. Of equal dates the later wins, because an expired
@@ -83,8 +99,8 @@ fn best(named: &[Certificate], all: &[Certificate]) -> SystemTime {
     dates.max_by_key(|date| (valid(date), *date)).unwrap_or_else(usual)
 }
 
-/// Names the date if a program of the run in `dir` has complained about it. Its certificate may be in an image or a key store.
-pub(super) fn warn_of_complaints(dir: &Path, start_time: Option<&str>) {
+/// What a program of the run in `dir` has said against a certificate, which may be in an image or a key store.
+fn complaint(dir: &Path) -> Option<&'static str> {
     let inside =
         |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
     let complaint = |log: PathBuf| {
@@ -94,20 +110,7 @@ pub(super) fn warn_of_complaints(dir: &Path, start_time: Option<&str>) {
         COMPLAINTS.into_iter().find(|it| text.contains(it))
     };
     let is_log = |path: &PathBuf| path.extension().is_some_and(|it| it == "log") && path.is_file();
-    if let Some(words) = inside(dir.join("nodes")).flat_map(inside).filter(is_log).find_map(complaint) {
-        let date = start_time.map_or_else(|| date::format(usual()), str::to_owned);
-        warn_once(format!("a program has logged “{words}”, and the simulation begins at {date}; {CURE}"));
-    }
-}
-
-/// A hunt would repeat a warning for each run.
-fn warn_once(text: String) {
-    static SAID: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    let mut said = SAID.lock().unwrap_or_else(PoisonError::into_inner);
-    if !said.contains(&text) {
-        tracing::warn!("{text}");
-        said.insert(text);
-    }
+    inside(dir.join("nodes")).flat_map(inside).filter(is_log).find_map(complaint)
 }
 
 fn find(roots: impl Iterator<Item = PathBuf>) -> Vec<Certificate> {

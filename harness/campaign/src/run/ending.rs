@@ -35,6 +35,9 @@ pub(super) struct Ending {
     /// Folders with data that the run's power losses could not reach.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stray: Vec<String>,
+    /// A warning that a certificate does not fit the run's date.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wrong_date: Option<String>,
     /// The size of a torn frame that the note has replaced, and the reader's words for it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub torn: Option<(u64, String)>,

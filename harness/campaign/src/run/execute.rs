@@ -83,6 +83,7 @@ async fn run_marked(
         Some(described) => described.store(&dir).await,
         None => Ok(()),
     };
+    let loaded = described.as_ref().map(|described| described.loaded.clone());
     let ended = if stored.is_err() {
         stored
     } else if provider.runs_in_simulator() {
@@ -113,6 +114,12 @@ async fn run_marked(
         (Error::Broken(why), Some(hint)) if !has_log() => Error::Broken(format!("{why}\n{hint}")),
         (error, _) => error,
     });
+    let wrong_date =
+        loaded.and_then(|it| super::certificates::warning(&dir, &it.system, provider.runs_in_simulator()));
+    let ended = ended.map_err(|error| match (error, &wrong_date) {
+        (Error::Broken(why), Some(hint)) => Error::Broken(format!("{why}\n{hint}")),
+        (error, _) => error,
+    });
     let mut still_harmed = Vec::new();
     let error = match ended {
         Ok(()) => None,
@@ -128,7 +135,7 @@ async fn run_marked(
     let options = options.clone();
     let simulation = provider.runs_in_simulator().then_some(gaps);
     let judged = tokio::task::spawn_blocking(move || {
-        let ending = Ending { error, still_harmed, simulation, ..Ending::default() };
+        let ending = Ending { error, still_harmed, simulation, wrong_date, ..Ending::default() };
         let log = close_log(&dir, ending, &options, |history| {
             let has_model =
                 workload.name() == squall_engine::described::OWN && Properties::has_model(history);
@@ -264,7 +271,7 @@ fn judge_log(
     let stray = super::stray::warning(&ending.stray, &history);
     history.notes.extend(stray);
     let time = squall_checkers::run::span(&history).1;
-    for text in super::exceptions::warnings(&history, dir) {
+    for text in super::exceptions::warnings(&history, dir).into_iter().chain(ending.wrong_date) {
         history.notes.push(squall_history::Note { time, kind: "warning".into(), text, ..Default::default() });
     }
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);

@@ -19,7 +19,7 @@ use super::amendment::{Amendable, build_scripts};
 use super::described::Described;
 use super::handover::Handover;
 use super::options::JudgeOptions;
-use super::{certificates, shared_start, watch};
+use super::{shared_start, watch};
 use crate::campaign::RunPlan;
 use crate::declared::secrets::with_secrets;
 use crate::internal::parse_plan;
@@ -48,15 +48,12 @@ pub(super) async fn run(
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
     let SimulationOptions { names, only_operations, start_seed, start_time, observe_requests, .. } =
         options.clone();
-    let start_time = match &described {
-        Some(described) => certificates::date_for(&described.loaded.system, start_time),
-        None => start_time,
-    };
+    let start_time = start_time.or_else(|| super::certificates::date_for(&described.as_ref()?.loaded.system));
     plan.set_simulation(&SimulationOptions {
         names,
         only_operations,
         start_seed,
-        start_time: start_time.clone(),
+        start_time,
         observe_requests,
         ..SimulationOptions::default()
     });
@@ -87,13 +84,8 @@ pub(super) async fn run(
             serde_json::to_vec(&(&handover, &options.listings)).map_err(|e| Error::Broken(e.to_string()))?;
         use_snapshots(&mut controls, snapshots, given);
     }
-    let ended =
-        squall_simulated::run_with(engine, spec.dir.clone(), handover.plan.seed, controls, move || {
-            stop.is_stopped()
-        })
-        .await;
-    certificates::warn_of_complaints(&spec.dir, start_time.as_deref());
-    ended?;
+    squall_simulated::run_with(engine, spec.dir, handover.plan.seed, controls, move || stop.is_stopped())
+        .await?;
     Ok(())
 }
 

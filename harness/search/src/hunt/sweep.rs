@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use squall_engine::protocol::merged;
+use squall_facts::faults::Trait;
 use squall_requests::{Protocol, Seen, Survey};
 
 use super::layout::Layout;
@@ -25,6 +26,8 @@ struct Trial {
     fault: String,
     way: Json,
     aim: Json,
+    /// Whether no request came in its turn, so that it needs the whole run.
+    is_rare: bool,
 }
 
 impl Trial {
@@ -58,35 +61,43 @@ pub(super) fn ways(seen: &Seen) -> impl Iterator<Item = (&'static str, Json)> + 
     all.into_iter().filter(|(.., applies)| *applies).map(|(fault, way, _)| (fault, way))
 }
 
+/// The options that select these requests, if one role sends them to another.
+fn aim_at(layout: &Layout, Seen { ends, kind, .. }: &Seen) -> Option<Json> {
+    let [from, to] = layout.caller_and_server(ends.from, ends.to)?.map(|part| &part.scope);
+    let which = match (kind.protocol.has_routes(), kind.object.starts_with('/')) {
+        (true, true) => json!({ "method": kind.verb, "route": kind.object }),
+        (true, false) => json!({ "method": kind.verb }),
+        (false, _) => json!({ "command": kind.to_string() }),
+    };
+    Some(merged(&json!({ "from": from, "to": to, "port": ends.port }), &which))
+}
+
 impl Sweep {
     /// Learns from a run that has looked at requests.
     pub fn add(&mut self, layout: &Layout, survey: &Survey) {
         self.surveys += 1;
         let mut add = |fault: &str, way: Json, aim: Json| {
-            let trial = Trial { fault: fault.to_owned(), way, aim };
+            let trial = Trial { fault: fault.to_owned(), way, aim, is_rare: false };
             if layout.swept.contains(fault)
                 && self.trials.len() < TRIALS_MAX
-                && self.trials.iter().all(|it| it.0 != trial)
+                && self
+                    .trials
+                    .iter()
+                    .all(|(it, _)| (&it.fault, &it.way, &it.aim) != (&trial.fault, &trial.way, &trial.aim))
             {
                 self.trials.push((trial, 0));
             }
         };
-        for seen @ Seen { ends, kind, .. } in &survey.requests {
-            let Some([from, to]) =
-                layout.caller_and_server(ends.from, ends.to).map(|it| it.map(|part| &part.scope))
-            else {
-                continue;
-            };
-            let which = match (kind.protocol.has_routes(), kind.object.starts_with('/')) {
-                (true, true) => json!({ "method": kind.verb, "route": kind.object }),
-                (true, false) => json!({ "method": kind.verb }),
-                (false, _) => json!({ "command": kind.to_string() }),
-            };
-            let aim = merged(&json!({ "from": from, "to": to, "port": ends.port }), &which);
+        for seen in &survey.requests {
+            let Some(aim) = aim_at(layout, seen) else { continue };
             // A request that was seen once, as after a restart, would mostly be missed.
             ways(seen).filter(|_| seen.count > 1).for_each(|(fault, way)| add(fault, way, aim.clone()));
             if seen.is_pooled {
-                add("half-open", json!({ "between": [from, to], "port": ends.port }), json!({}));
+                add(
+                    "half-open",
+                    json!({ "between": [aim["from"], aim["to"]], "port": seen.ends.port }),
+                    json!({}),
+                );
             }
         }
         for &(by, of, is_repeated) in &survey.lookups {
@@ -97,6 +108,17 @@ impl Sweep {
             }
         }
         layout.own_faults.iter().for_each(|fault| add(fault, json!({}), json!({})));
+    }
+
+    /// Lets those trials of a run be made again that met no request in their turn.
+    pub fn review(&mut self, layout: &Layout, batch: &Batch, survey: &Survey) {
+        let met = survey.requests.iter().filter(|seen| seen.met.contains(&batch.fault));
+        let met = Vec::from_iter(met.filter_map(|seen| aim_at(layout, seen)));
+        for (trial, tries) in &mut self.trials {
+            if batch.takes_turns && trial.is_in(batch) && !met.contains(&trial.aim) {
+                (trial.is_rare, *tries) = (true, 0);
+            }
+        }
     }
 
     /// Whether runs have looked, and found nothing to aim at.
@@ -116,7 +138,9 @@ impl Sweep {
 
     fn tries_by_way(&self) -> HashMap<(&str, &Json), u32> {
         let mut sums = HashMap::new();
-        self.trials.iter().for_each(|(it, tries)| *sums.entry((&*it.fault, &it.way)).or_default() += tries);
+        self.trials.iter().for_each(|(it, tries)| {
+            *sums.entry((&*it.fault, &it.way)).or_default() += tries + u32::from(it.is_rare)
+        });
         sums
     }
 
@@ -130,12 +154,12 @@ impl Sweep {
         let by_way = self.tries_by_way();
         let (first, round) =
             self.trials.iter().min_by_key(|(it, tries)| (*tries, by_way[&(&*it.fault, &it.way)]))?;
-        let alike = self
-            .trials
-            .iter()
-            .filter(|(it, tries)| (&it.fault, &it.way, tries) == (&first.fault, &first.way, round));
+        let alike = self.trials.iter().filter(|(it, tries)| {
+            (&it.fault, &it.way, it.is_rare, tries) == (&first.fault, &first.way, first.is_rare, round)
+        });
         let each = alike.take(BATCH_MAX).map(|(it, _)| merged(&it.way, &it.aim)).collect();
-        Some(Batch { fault: first.fault.clone(), each, round: *round })
+        let takes_turns = *round == 0 && !first.is_rare && Trait::Requests.is_of(&first.fault);
+        Some(Batch { fault: first.fault.clone(), each, round: *round, takes_turns })
     }
 
     /// Removes the next batch, and returns whether there was one.
@@ -168,15 +192,22 @@ mod tests {
         let swept = ["request-error", "repeat-request", "dns", "new-address"].map(str::to_owned).into();
         let (mut sweep, mut tried) = (Sweep::default(), Vec::new());
         sweep.add(&Layout { swept, ..layout() }, &survey);
+        let missed = sweep.next().unwrap();
+        sweep.count(&missed, false);
+        sweep.review(&layout(), &missed, &survey);
         while let Some(batch) = sweep.next().filter(|it| it.round == 0) {
             sweep.count(&batch, false);
+            assert!(
+                missed.takes_turns && batch != missed,
+                "a trial that has missed its turn gets a whole run"
+            );
             tried.extend(
                 batch.each.iter().map(|it| format!("{} {} {}", batch.fault, it["command"], it["when"])),
             );
         }
         assert_eq!(
             tried,
-            [r#"request-error "COMMIT" null"#, r#"request-error "COMMIT" "after""#, "new-address null null"]
+            [r#"request-error "COMMIT" "after""#, "new-address null null", r#"request-error "COMMIT" null"#]
         );
     }
 }

@@ -86,8 +86,11 @@ impl Search<'_> {
         if pick.track.as_ref().is_some_and(|track| track.scenario == Scenario::Requests) {
             behaviour.sweep.add(&layout, observed.struck.survey.as_ref().unwrap_or(&Default::default()));
         }
-        if let Some(batch) = Batch::of(&pick.recipe.choices).filter(|_| outcome != RunOutcome::Pass) {
-            behaviour.sweep.count(&batch, true);
+        if let Some(batch) = Batch::of(&pick.recipe.choices) {
+            if outcome != RunOutcome::Pass {
+                behaviour.sweep.count(&batch, true);
+            }
+            observed.struck.survey.iter().for_each(|survey| behaviour.sweep.review(&layout, &batch, survey));
         }
         let is_own = pick.plan.workload.name == OWN;
         if is_own && observed.reasons.iter().any(|it| matches!(it, Reason::TooFewOk { error: None, .. })) {

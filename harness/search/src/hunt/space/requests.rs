@@ -25,6 +25,9 @@ pub struct Batch {
     pub each: Vec<Json>,
     /// How often they were tried before.
     pub round: u32,
+    /// Whether each has its own part of the run. Together they would hit the same operations, and a failure that is handled
+    /// would hide one that is not.
+    pub takes_turns: bool,
 }
 
 impl Batch {
@@ -38,7 +41,7 @@ pub(super) fn schedule(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<
     let (mut simulation, whole) = (plan.simulation(), plan.time_limit);
     simulation.observe_requests = true;
     plan.set_simulation(&simulation);
-    let Some(Batch { fault, each, round }) = Batch::of(&dice.made) else {
+    let Some(Batch { fault, each, round, takes_turns }) = Batch::of(&dice.made) else {
         // On a real kernel only a fault starts the proxy, and a run without any would prove nothing.
         let is_observed = plan.simulation().observe_requests;
         let (fault, options) = match is_observed {
@@ -49,13 +52,20 @@ pub(super) fn schedule(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<
         return Some(());
     };
     (faults.allows(&fault) || fault.starts_with(OWN_FAULT)).then_some(())?;
-    for mut options in each {
+    let turns = each.len() as f64;
+    for (mut options, turn) in each.into_iter().zip(0..) {
         let (mut at, mut lasts, mut every) = (share(whole, 0.3), share(whole, 0.15), None);
         if Trait::Requests.is_of(&fault) {
             (at, lasts) = (share(whole, 0.15), share(whole, 0.85));
+            if takes_turns && fault != "slow-request" {
+                (at, lasts) =
+                    (share(whole, 0.15 + 0.85 * f64::from(turn) / turns), share(whole, 0.8 / turns));
+            }
             match round {
-                // More delays would hold up all clients, and with them the other kinds of request.
-                0 if fault == "slow-request" => options["first"] = 1.into(),
+                // A delay outlasts a turn, so each takes another operation. More would hold up all clients.
+                0 if fault == "slow-request" => {
+                    options["nth"] = (if takes_turns { turn + 1 } else { 1 }).into()
+                }
                 0 => options["first"] = FIRST.into(),
                 _ => options["share"] = dice.pick("requests.share", &[(0.1, 1), (0.3, 2), (0.6, 1)])?.into(),
             }

@@ -55,6 +55,7 @@ pub fn tests() -> Vec<Test> {
         simulated("mariadb").nightly().needs_program("mariadbd", "mariadb-server"),
         clusters("local_requests_fail_as_asked", || fail_as_asked("local", "tls")).needs(can(LinkQuality)),
         Test::new("faults_that_meet_no_requests_or_lookups_say_so", without_traffic),
+        Test::new("a_date_that_a_certificate_does_not_fit_is_named", wrong_date),
         Test::new("requests_that_tls_hides_are_named", hidden_by_tls),
         simulated("grpc").needs(etcd).needs_program("etcdctl", "etcd-client"),
     ]);
@@ -127,4 +128,34 @@ fn hidden_by_tls() {
     let wrong = format!("{{{API}, tls], {CERTIFY}, tls: {{certificate: '{{data}}/both.pem', key: api.py}}}}");
     let done = call("simulated", "tls", &wrong, &WEB[..1]).done;
     assert!(done.code > Some(2) && done.stderr.contains("there is no unencrypted key"), "{}", done.stderr);
+}
+
+fn wrong_date() {
+    let store = tempfile::tempdir().expect("a folder");
+    let make = "req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout a.key -out a.crt".split(' ');
+    assert!(
+        std::process::Command::new("openssl")
+            .args(make)
+            .current_dir(&store)
+            .output()
+            .expect("openssl")
+            .status
+            .success()
+    );
+    let target = "name: dated\nroles: {app: {command: 'openssl verify -CAfile {dir}/a.crt {dir}/a.crt && touch ok && sleep 99', \
+                  ready: {command: test -e ok}}}";
+    std::fs::write(store.path().join("target.yaml"), target).expect("a file");
+    for (date, is_named) in [("", false), ("start_time: 2001-01-01", true)] {
+        let file = store.path().join("campaign.yaml");
+        let campaign =
+            format!("provider: simulated\ntime_limit: 1s\nfaults: [none]\ntargets: [./target.yaml]\n{date}");
+        std::fs::write(&file, campaign).expect("a file");
+        let done = finish(run(&store.path().join("store"), &[]).arg(file));
+        assert_eq!(
+            [done.code != Some(0), done.stderr.contains("a.crt is valid from")],
+            [is_named; 2],
+            "{}",
+            done.stderr
+        );
+    }
 }

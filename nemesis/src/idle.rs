@@ -100,6 +100,9 @@ impl Fault for IdleTimeout {
             let (network, tally) = (deployment.links()?, deployment.recorder.tally());
             let packets =
                 || links.iter().map(|(from, to)| network.counters(*from, *to).delivered).sum::<u64>();
+            let dropped =
+                || links.iter().map(|(from, to)| network.counters(*from, *to).silenced).sum::<u64>();
+            let dropped_before = dropped();
             let (mut directions, mut lull, mut looks) = (0, Lull::default(), 0);
             while sleep(&stop, idle / LOOKS).await {
                 looks += 1;
@@ -113,15 +116,19 @@ impl Fault for IdleTimeout {
             // The counters do not show whether the port is in use.
             let is_withstood = port.is_none() && lull.packets_at_end.is_some_and(|before| packets() > before);
             let (forgotten, idle) = (directions.div_ceil(2), format_duration(idle));
+            // Otherwise only leftovers were forgotten, and the connections that do the work were never idle.
+            let is_felt =
+                dropped() > dropped_before || lull.packets_at_end.is_some() || lull.quiet_looks >= LOOKS;
             let description = match forgotten {
                 0 if is_withstood => {
                     format!("no connection stayed idle for {idle}, although the workload paused for longer")
                 }
                 0 => format!("no connection was idle for {idle}; lower `rate` or `idle`"),
+                _ if !is_felt => "no forgotten connection was used again; lower `rate` or `idle`".to_owned(),
                 _ => format!("{} idle for {idle} and forgotten", counted(forgotten, "connection")),
             };
             Ok(told(
-                forgotten > 0 || is_withstood,
+                forgotten > 0 && is_felt || is_withstood,
                 description,
                 counts([("connections_forgotten", forgotten)]),
             ))

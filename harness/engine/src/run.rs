@@ -350,7 +350,7 @@ impl<'a> ActiveRun<'a> {
         let lived = self.live().await;
         let relayed = self
             .deployment
-            .check_proxy()
+            .review_proxy()
             .inspect_err(|e| self.note(squall_requests::Board::TROUBLE, e.to_string()));
         // The log of a failed start needs its header too.
         let mut lived = self.take_sequel().and(relayed).and(lived);

@@ -28,9 +28,12 @@ const SERVER: usize = 1;
 struct Flow {
     /// Its client and its server.
     ends: Ends,
-    /// The sequence number of the client's SYN, and its frame until the server has agreed.
+    /// The sequence number of the client's SYN, its frame, and whether the server has agreed.
     first: u32,
-    syn: Option<Vec<u8>>,
+    syn: Vec<u8>,
+    is_agreed: bool,
+    /// What the proxy has acknowledged to the server.
+    acknowledged: u32,
     /// The proxy's address towards the server.
     inner: Option<SocketAddr>,
     /// Whether its number must not be used again.
@@ -43,7 +46,9 @@ pub(crate) enum Turn {
     ToClient(Ends),
     /// It goes there directly.
     ToServer(Ends),
-    ToProxy(Ends),
+    /// If it is a keepalive, the proxy also gets the client's old SYN. Its kernel then sends the client an ACK, which like the
+    /// keepalive draws a reset if the connection is gone.
+    ToProxy(Ends, Option<(Vec<u8>, Ends)>),
     /// It is answered by a reset, and the proxy gets this frame with these ends.
     Accept(Vec<u8>, Ends),
     Drop,
@@ -77,12 +82,20 @@ impl Diverted {
             let is_own = !opens || flow.first == sequence;
             flow.is_open &= is_own && flags & RST == 0;
             if is_own {
-                return if flow.syn.is_some() { None } else { self.outer(number, ends[CLIENT]) };
+                return if !flow.is_agreed { None } else { self.outer(number, ends[CLIENT]) };
             }
         }
         let [from, to] = ends.map(|end| self.map.endpoint(end.ip()));
         if opens && from != Some(self.spared) && matches!(to, Some(Endpoint::Node(_))) {
-            self.open(Flow { ends, first: sequence, syn: Some(frame.to_vec()), inner: None, is_open: false });
+            self.open(Flow {
+                ends,
+                first: sequence,
+                syn: frame.to_vec(),
+                is_agreed: false,
+                acknowledged: 0,
+                inner: None,
+                is_open: false,
+            });
         }
         None
     }
@@ -101,7 +114,12 @@ impl Diverted {
     }
 
     /// A segment was read from a wire. `None` if it is of no diverted connection, or from its client.
-    pub fn leave(&mut self, [from, to]: Ends, flags: u8) -> Option<Turn> {
+    pub fn leave(
+        &mut self,
+        [from, to]: Ends,
+        (flags, sequence): (u8, u32),
+        acknowledged: u32,
+    ) -> Option<Turn> {
         let stand_ins = self.map.stand_ins(to.ip());
         if stand_ins.contains(&to.ip()) {
             let Some(flow) =
@@ -110,7 +128,7 @@ impl Diverted {
                 return Some(Turn::Drop);
             };
             if to.ip() == stand_ins[SERVER] {
-                flow.inner = Some(from);
+                (flow.inner, flow.acknowledged) = (Some(from), acknowledged);
                 return Some(Turn::ToServer(flow.ends));
             }
             flow.is_open &= flags & (FIN | RST) == 0;
@@ -118,12 +136,18 @@ impl Diverted {
         }
         let number = *self.numbers.get(&[to, from])?;
         let (outer, flow) = (self.outer(number, to)?, self.flows.get_mut(&number)?);
-        if let Some(syn) = flow.syn.take_if(|_| flags & SYN != 0) {
+        if flags & SYN != 0 && !std::mem::replace(&mut flow.is_agreed, true) {
             flow.is_open = true;
-            return Some(Turn::Accept(syn, outer));
+            return Some(Turn::Accept(flow.syn.clone(), outer));
         }
-        let to_proxy = |inner| Turn::ToProxy([(stand_ins[SERVER], number).into(), inner]);
-        flow.syn.is_none().then(|| flow.inner.map_or(Turn::Drop, to_proxy))
+        let is_probe = flow.is_open && flags == ACK && sequence.wrapping_add(1) == flow.acknowledged;
+        let to_proxy = |inner| {
+            Turn::ToProxy(
+                [(stand_ins[SERVER], number).into(), inner],
+                is_probe.then(|| (flow.syn.clone(), outer)),
+            )
+        };
+        flow.is_agreed.then(|| flow.inner.map_or(Turn::Drop, to_proxy))
     }
 }
 

@@ -153,6 +153,11 @@ impl<'a> View<'a> {
         self.tcp_header().map(|it| (it[13], u32::from_be_bytes([it[4], it[5], it[6], it[7]])))
     }
 
+    /// The acknowledgement number of a TCP segment.
+    pub fn acknowledged(&self) -> Option<u32> {
+        self.tcp_header().map(|it| u32::from_be_bytes([it[8], it[9], it[10], it[11]]))
+    }
+
     /// The sender and the receiver of a TCP or UDP packet.
     pub fn ends(&self) -> Option<[SocketAddr; 2]> {
         self.ports().map(|(from, to)| [(self.source, from).into(), (self.destination, to).into()])

@@ -101,6 +101,8 @@ struct State {
     rules: BTreeMap<u32, Active>,
     seen: BTreeMap<Ends, BTreeMap<Kind, Seen>>,
     opaque: BTreeSet<(Ends, Opaque)>,
+    /// The callers that have a certificate, and whether any server has asked for it.
+    callers: BTreeMap<Option<usize>, (Ends, bool)>,
     trouble: Option<(Ends, String)>,
 }
 
@@ -183,6 +185,15 @@ impl Board {
     /// The first connection that the proxy has broken without a fault, and why. Such a run has no verdict.
     pub fn trouble(&self) -> Option<(Ends, String)> {
         self.lock().trouble.clone()
+    }
+
+    /// A connection of a caller whose certificate no server has asked for in a handshake.
+    pub fn unasked_caller(&self) -> Option<Ends> {
+        self.lock().callers.values().find(|(_, is_asked)| !is_asked).map(|(ends, _)| *ends)
+    }
+
+    pub(crate) fn note_caller(&self, ends: Ends, is_asked: bool) {
+        self.lock().callers.entry(ends.from).or_insert((ends, false)).1 |= is_asked;
     }
 
     pub(crate) fn note_trouble(&self, ends: Ends, why: String) {

@@ -40,6 +40,10 @@ impl Ordered {
 
     /// Handles a piece from the client, and returns its length.
     pub fn request(&mut self, bytes: &[u8], context: &mut Context) -> Result<Option<usize>, Opaque> {
+        // A server reads nothing after the request at which it closes the connection.
+        if self.pending.back().is_some_and(|last| matches!(last.answer, Some((_, true)))) {
+            return Ok(Some(bytes.len()));
+        }
         let Some((mut piece, request)) = self.decoder.request(bytes)? else { return Ok(None) };
         if let Some(request) = request {
             let pending = context.select(&request).map(|hit| self.begin(hit, &mut piece, context));
@@ -74,7 +78,13 @@ impl Ordered {
             Harm::Error { error, has_acted: false, retry_after } => {
                 let (refusal, error) = self.decoder.refuse(&hit.kind, error, *retry_after);
                 match refusal {
-                    Refusal::Answer(bytes, closes) => pending.answer = Some((bytes, closes)),
+                    Refusal::Answer(bytes, closes) => {
+                        pending.answer = Some((bytes, closes));
+                        if let Some(flush) = self.decoder.flush().filter(|_| closes) {
+                            context.out[SERVER].write(&flush);
+                            context.out[SERVER].push(Out::Close);
+                        }
+                    }
                     Refusal::Instead(bytes) => piece.edit = Some(bytes),
                 }
                 pending.is_refused = true;

@@ -131,6 +131,9 @@ impl Relay {
                 .await
                 {
                     Ok((client, server, connector)) => {
+                        if of_client.is_some() {
+                            around.board.note_caller(around.ends, connector.is_mutual());
+                        }
                         ([encrypted(client), encrypted(server)], Some(connector))
                     }
                     Err(Failure::Ended) => return None,

@@ -135,3 +135,30 @@ fn a_star_stays_within_its_segment() {
         assert_eq!(rule.matches(&request), matches, "{route}");
     }
 }
+
+/// What the server gets of these bytes, if the request with this number gets this error.
+fn forwarded(pipeline: &[u8], number: u64, error: ErrorReply) -> String {
+    let board = Arc::<Board>::default();
+    board.add(
+        0,
+        "",
+        Rule { harm: Harm::Error { error, has_acted: false, retry_after: None }, ..refusing(number) },
+    );
+    let mut session = Session::new(board, Ends { from: None, to: 0, port: 1 });
+    session.feed(CLIENT, pipeline);
+    String::from_utf8(session.take_bytes(SERVER)).unwrap()
+}
+
+#[test]
+fn a_pipeline_ends_at_a_fatal_error() {
+    let pipeline =
+        b"\0\0\0\x10\0\x03\0\0user\0a\0\0Q\0\0\0\x0dUPDATE a\0Q\0\0\0\x0dUPDATE b\0Q\0\0\0\x0bCOMMIT\0";
+    let got = forwarded(pipeline, 2, ErrorReply::SqlState("57P01".into()));
+    assert!(got.ends_with("UPDATE a\0H\0\0\0\x04"), "{got:?}");
+}
+
+#[test]
+fn redis_stays_read_only_for_the_rest_of_a_pipeline() {
+    let got = forwarded(b"*1\r\n$3\r\nSET\r\n*1\r\n$3\r\nGET\r\n*1\r\n$4\r\nSADD\r\n", 1, ErrorReply::Usual);
+    assert_eq!(["SET", "GET", "SADD"].map(|verb| got.contains(verb)), [false, true, false]);
+}

@@ -111,9 +111,14 @@ impl KeyFiles {
 
 /// How to connect to the server as its client does.
 #[derive(Clone)]
-pub(crate) struct Connector(TlsConnector, ServerName<'static>);
+pub(crate) struct Connector(TlsConnector, ServerName<'static>, Arc<Caller>);
 
 impl Connector {
+    /// Whether the server has asked for the client's certificate.
+    pub fn is_mutual(&self) -> bool {
+        self.2.is_asked.load(Ordering::Relaxed)
+    }
+
     pub async fn connect(&self, server: TcpStream) -> io::Result<client::TlsStream<TcpStream>> {
         self.0.connect(self.1.clone(), server).await
     }
@@ -144,11 +149,15 @@ pub(crate) async fn intercept(
     config.resumption = Resumption::disabled();
     let name = hello.server_name().and_then(|name| ServerName::try_from(name.to_owned()).ok());
     // No name is sent for an address.
-    let connector = Connector(Arc::new(config).into(), name.unwrap_or(std::net::Ipv4Addr::LOCALHOST.into()));
+    let connector = Connector(
+        Arc::new(config).into(),
+        name.unwrap_or(std::net::Ipv4Addr::LOCALHOST.into()),
+        caller.clone(),
+    );
     let server = connector.connect(server).await?;
     let chain = server.get_ref().1.peer_certificates().unwrap_or_default();
     let identity = identities.find(chain, of_server)?;
-    let is_asked = caller.is_asked.load(Ordering::Relaxed);
+    let is_asked = connector.is_mutual();
     let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     let builder = if is_asked {
         builder.with_client_cert_verifier(Arc::new(Trusting))
@@ -159,10 +168,13 @@ pub(crate) async fn intercept(
     config.alpn_protocols.extend(server.get_ref().1.alpn_protocol().map(<[u8]>::to_vec));
     config.send_tls13_tickets = 0;
     let client = start.into_stream(Arc::new(config)).await?;
-    let presented = client.get_ref().1.peer_certificates().and_then(<[_]>::first);
-    if is_asked && presented != caller.identity.as_ref().and_then(|it| it.cert.first()) {
-        let cure = "make `client_tls` of the caller's role name the certificate that it presents, or remove `tls` from the server's";
-        return Err(Failure::Ours(format!("the server asks for a client certificate; {cure}")));
+    let presented = client.get_ref().1.peer_certificates();
+    if is_asked && presented != caller.identity.as_ref().map(|it| &it.cert[..]) {
+        let cure = "make `client_tls` of the caller's role name a file with exactly that chain, or remove `tls` from the server's";
+        let length = presented.map_or(0, <[_]>::len);
+        return Err(Failure::Ours(format!(
+            "the server asks for a client certificate, and the caller presents a chain of {length}; {cure}"
+        )));
     }
     Ok((client, server, connector))
 }

@@ -50,8 +50,22 @@ impl Deployment {
         format!("from {} to {}:{port}", from.map_or_else(|| "clients".to_owned(), name), name(to))
     }
 
+    /// Like [`Deployment::check_proxy`], after the run. A server that wants a client's certificate only after the handshake gets none
+    /// from the proxy.
+    pub(crate) fn review_proxy(&self) -> Result<(), Error> {
+        self.check_proxy()?;
+        let Some(ends) = self.proxy.board.get().and_then(|board| board.unasked_caller()) else {
+            return Ok(());
+        };
+        Err(Error::Config(format!(
+            "no handshake {} has asked for the certificate of `client_tls`, and squall cannot present it later; remove `client_tls` \
+             if this server does not need it, or else `tls` from the server's role",
+            self.between(ends)
+        )))
+    }
+
     /// An error if the proxy has broken a connection by itself. The system cannot be blamed for what follows.
-    pub(crate) fn check_proxy(&self) -> Result<(), Error> {
+    fn check_proxy(&self) -> Result<(), Error> {
         if let Some((ends, why)) = self.proxy.board.get().and_then(|board| board.trouble()) {
             return Err(Error::Config(format!("cannot see through TLS {}: {why}", self.between(ends))));
         }

@@ -19,7 +19,8 @@ impl Forwarder {
     /// Handles a frame that was read from a wire. If it is to cross a link, returns the port from which.
     pub(super) fn translate(&mut self, port: usize, frame: &mut [u8]) -> Option<usize> {
         let Some((ends, control)) = self.to_translate(frame) else { return Some(port) };
-        let Some(turn) = control.and_then(|(flags, _)| self.table.diverted()?.leave(ends, flags)) else {
+        let acknowledged = View::of(&frame[HEADROOM..]).and_then(|view| view.acknowledged());
+        let Some(turn) = control.and_then(|it| self.table.diverted()?.leave(ends, it, acknowledged?)) else {
             self.resolve_alias(frame, ends);
             return Some(port);
         };
@@ -32,8 +33,13 @@ impl Forwarder {
             }
             Turn::ToServer(new) => self.write_as(port_of(new[1].ip())?, frame, new),
             // Without acknowledgements, the server's keepalive and timeouts work as if there were no proxy.
-            Turn::ToProxy(_) if control?.0 & SYN == 0 && self.is_cut(port, frame) => false,
-            Turn::ToProxy(new) => self.write_as(proxy, frame, new),
+            Turn::ToProxy(..) if control?.0 & SYN == 0 && self.is_cut(port, frame) => false,
+            Turn::ToProxy(new, probe) => {
+                if let Some((mut syn, outer)) = probe {
+                    self.write_as(proxy, &mut syn, outer);
+                }
+                self.write_as(proxy, frame, new)
+            }
             Turn::Accept(mut syn, new) => {
                 self.write_plainly(port, &mut framed(&packet::reset_answer(&frame[HEADROOM..])?));
                 self.write_as(proxy, &mut syn, new)

@@ -72,6 +72,11 @@ pub(crate) trait Decoder: Send {
     /// Makes the request fail that has just begun. Also returns the error that it gets.
     fn refuse(&mut self, kind: &Kind, error: &ErrorReply, retry_after: Option<u64>) -> (Refusal, ErrorReply);
 
+    /// What makes the server send the replies that it holds back, before its connection is closed.
+    fn flush(&self) -> Option<Vec<u8>> {
+        None
+    }
+
     /// A last reply that leaves open whether the server has acted, if the protocol has one.
     fn farewell(&self, _error: &ErrorReply, _retry_after: Option<u64>) -> Option<(Vec<u8>, ErrorReply)> {
         None

@@ -47,6 +47,8 @@ struct Prepared {
 pub(super) struct Mysql {
     has_logged_in: bool,
     has_attributes: bool,
+    /// Whether the client uses distributed transactions, which a substitute cannot roll back.
+    uses_xa: bool,
     awaited: VecDeque<Awaited>,
     prepared: BTreeMap<u32, Prepared>,
     /// The prepared statement of the latest request, if it has one.
@@ -102,7 +104,9 @@ impl Mysql {
     fn statement(&mut self, text: String, latest: Option<u32>) -> Request {
         self.awaited.push_back(Awaited::Statement(None));
         self.latest = latest;
-        sql::request(Protocol::Mysql, text)
+        let request = sql::request(Protocol::Mysql, text);
+        self.uses_xa |= request.kind.verb == "XA";
+        request
     }
 
     fn execute(&mut self, payload: &[u8], piece: &mut Piece) -> Request {
@@ -175,7 +179,7 @@ impl Decoder for Mysql {
     fn refuse(&mut self, kind: &Kind, error: &ErrorReply, _: Option<u64>) -> (Refusal, ErrorReply) {
         let code = match error {
             ErrorReply::Mysql(code) => *code,
-            _ if kind.verb == "SELECT" => INTERRUPTED,
+            _ if kind.verb == "SELECT" || self.uses_xa => INTERRUPTED,
             _ => DEADLOCK,
         };
         self.awaited.pop_back();

@@ -184,6 +184,10 @@ impl Decoder for Postgres {
         (Refusal::Instead(instead), ErrorReply::SqlState(state))
     }
 
+    fn flush(&self) -> Option<Vec<u8>> {
+        Some(message(b'H', ""))
+    }
+
     /// What PgBouncer says when it has lost the server.
     fn farewell(&self, _: &ErrorReply, _: Option<u64>) -> Option<(Vec<u8>, ErrorReply)> {
         Some((error_response("08P01"), ErrorReply::SqlState("08P01".to_owned())))

@@ -13,8 +13,10 @@ const INFALLIBLE: [&str; 14] = [
     "COMMAND", "CONFIG", "SENTINEL",
 ];
 /// Parts of the names of commands that write.
-const WRITING: [&str; 12] =
-    ["SET", "DEL", "INCR", "DECR", "ADD", "PUSH", "POP", "REM", "MOVE", "APPEND", "TRIM", "STORE"];
+const WRITING: [&str; 17] = [
+    "SET", "DEL", "INCR", "DECR", "ADD", "PUSH", "POP", "REM", "MOVE", "APPEND", "TRIM", "STORE", "EXPIRE",
+    "PERSIST", "RENAME", "INSERT", "XACK",
+];
 /// How much of a command's words is searched.
 const TEXT_MAX: usize = 4096;
 
@@ -31,6 +33,24 @@ struct Redis {
     scans: [Scan; 2],
     /// For each open command, the error that replaces its reply.
     awaited: VecDeque<Option<String>>,
+    /// The latest error, until the next reply. A server does not leave a state such as `READONLY` within a pipeline.
+    state: Option<&'static str>,
+}
+
+fn is_write(verb: &str) -> bool {
+    WRITING.iter().any(|part| verb.contains(part))
+}
+
+/// Whether a server that has just given this error also refuses this command.
+fn also_refuses(error: &str, verb: &str) -> bool {
+    match error.split(' ').next() {
+        Some("READONLY") => is_write(verb) || ["EVAL", "EVALSHA", "FCALL"].contains(&verb),
+        Some("OOM") => {
+            is_write(verb) && !["DEL", "POP", "REM", "TRIM", "EXPIRE"].iter().any(|part| verb.contains(part))
+        }
+        Some("NOSCRIPT" | "TRYAGAIN") => false,
+        _ => true,
+    }
 }
 
 pub(super) fn guess(bytes: &[u8]) -> Guess {
@@ -104,11 +124,18 @@ impl Decoder for Redis {
         }
         let can_fail = !INFALLIBLE.contains(&&*verb);
         let kind = Kind { protocol: Protocol::Redis, verb, object: String::new() };
-        Ok(Some((Piece::whole(len), Some(Request { kind, text, can_fail, has_idempotency_key: false }))))
+        let mut piece = Piece::whole(len);
+        if let Some(error) = self.state.filter(|error| can_fail && also_refuses(error, &kind.verb))
+            && let (Refusal::Instead(bytes), _) = self.refuse(&kind, &ErrorReply::Redis(error), None)
+        {
+            piece.edit = Some(bytes);
+        }
+        Ok(Some((piece, Some(Request { kind, text, can_fail, has_idempotency_key: false }))))
     }
 
     fn reply(&mut self, bytes: &[u8]) -> Decoded<Piece> {
         let Some(len) = self.scans[1].value(bytes)? else { return Ok(None) };
+        self.state = None;
         Ok(Some(match (bytes[0] != b'>').then(|| self.awaited.pop_front()).flatten() {
             Some(error) => Piece { edit: error.map(String::into_bytes), ..Piece::whole(len) },
             None => Piece::aside(len),
@@ -118,7 +145,7 @@ impl Decoder for Redis {
     fn refuse(&mut self, kind: &Kind, error: &ErrorReply, _: Option<u64>) -> (Refusal, ErrorReply) {
         let message = match error {
             ErrorReply::Redis(message) => message,
-            _ if WRITING.iter().any(|part| kind.verb.contains(part)) => READONLY,
+            _ if is_write(&kind.verb) => READONLY,
             _ => LOADING,
         };
         // Like a refused command, an unknown one makes a transaction fail.
@@ -126,6 +153,7 @@ impl Decoder for Redis {
             "EXEC" => (b"*1\r\n$7\r\nDISCARD\r\n", "EXECABORT Transaction discarded because of: "),
             _ => (b"*1\r\n$12\r\nSQUALL.FAULT\r\n", ""),
         };
+        self.state = Some(message);
         self.awaited.pop_back();
         self.awaited.push_back(Some(format!("-{prefix}{message}\r\n")));
         (Refusal::Instead(instead.to_vec()), ErrorReply::Redis(message))

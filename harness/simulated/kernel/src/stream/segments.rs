@@ -48,6 +48,9 @@ impl Kernel {
         if segment.cargo != Cargo::Reset
             && (self.links.resets(link) || self.files[file].end.passage == Passage::Reset)
         {
+            if self.files[file].end.passage == Passage::Reset {
+                self.links.count_silenced(link);
+            }
             return self.reject(file, 0);
         }
         let end = &self.files[to].end;

@@ -135,7 +135,7 @@ impl Fault for Dns {
         Ok(held(nodes, format!("gave the lookups {which} {what}"), move |_, on| async move {
             let count = on.deployment.links()?.connections()?.names(NameCommand::End(on.id))?.count as usize;
             let description = match count {
-                0 => "no name was looked up; a program that keeps its connections needs `reset` beside this fault".to_owned(),
+                0 => "no name was looked up; add `reset` if the program keeps its connections, or use `new-address` if it keeps addresses".to_owned(),
                 _ => format!("{} got {what}", counted(count, "lookup")),
             };
             Ok(told(count > 0, description, counts([("lookups_affected", count)])))

@@ -130,7 +130,7 @@ impl Fault for IdleTimeout {
             Ok(told(
                 forgotten > 0 && is_felt || is_withstood,
                 description,
-                counts([("connections_forgotten", forgotten)]),
+                counts([("idle_connections", forgotten)]),
             ))
         }))
     }

@@ -166,7 +166,7 @@ impl<H: Harm> Fault for OnLinks<H> {
         } else {
             0
         };
-        description.push_str(if is_permanent { ", for ever" } else { "" });
+        description.push_str(if is_permanent { ", which never come back" } else { "" });
         Ok(held(victims, description, move |_, on| async move {
             let book = on.deployment.links()?;
             let harmed: u64 = links

@@ -59,7 +59,11 @@ fn phrase(key: &str, value: &Json) -> Option<String> {
         }
         ("calls_harmed", Some(n), _) => format!("{} to the disk affected", counted(n, "call")),
         ("outcome", _, Json::String(sentence)) => inert(sentence),
-        ("requests_affected" | "requests_matched" | "lookups_affected" | "nodes_proven", ..) => return None,
+        (
+            "requests_affected" | "requests_matched" | "lookups_affected" | "nodes_proven"
+            | "addresses_replaced" | "idle_connections",
+            ..,
+        ) => return None,
         ("links_idle", _, Json::Bool(true)) => "no messages were sent over the cut links".to_owned(),
         ("leader_changed", _, Json::Bool(true)) => "the leader changed".to_owned(),
         ("leader_changed", _, Json::Bool(false)) => "the leader did not change".to_owned(),

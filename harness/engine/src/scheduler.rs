@@ -37,6 +37,8 @@ const OVERDUE_MAX: u64 = 10_000_000;
 /// When a load is resumed, a worker pauses for a quarter of the time so far, within these nanoseconds. So a system that
 /// the rate has overloaded can catch up.
 const GENTLE_PAUSES: (u64, u64) = (2_000_000, 1_000_000_000);
+/// It waits no longer for an operation to be due. At a low rate, none might try whether the system has recovered.
+const GENTLE_WAIT_MAX: u64 = 2_000_000_000;
 
 /// The row of an operation that was not sent.
 #[doc(hidden)]
@@ -332,7 +334,9 @@ impl Task {
                 Next::Done => break,
                 Next::Pending => self.wait().await,
                 Next::Op(op, due) => {
-                    let at = due.max(now + ((now - since) / 4).clamp(GENTLE_PAUSES.0, GENTLE_PAUSES.1));
+                    let at = due
+                        .min(now + GENTLE_WAIT_MAX)
+                        .max(now + ((now - since) / 4).clamp(GENTLE_PAUSES.0, GENTLE_PAUSES.1));
                     let is_time = at < self.until
                         && tokio::select! {
                             biased;

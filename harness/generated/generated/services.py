@@ -87,6 +87,11 @@ def campaign(dice: Dice) -> Map:
         "recovery_limit": "10s",
         "schedule": steps,
     }
+    if dice["fault"] == "half-open" and dice.one_in("sparse", 2):
+        # Hardly any operation is due while the recovery is checked.
+        keys |= {"provider": "simulated", "rate": 0.05, "warm_up": "10m"}
+        keys["time_limit"] = "10m"
+        keys["schedule"] = [{**steps[0], "for": "9m"}]
     if dice.one_in("date", 5):
         keys["start_time"] = "2096-02-28T23:59:57Z"
     return keys

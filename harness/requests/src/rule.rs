@@ -89,10 +89,12 @@ impl Filter {
             is_call || method.eq_ignore_ascii_case(&kind.verb)
         };
         let is_command = |command: &str| {
-            command
-                .split_whitespace()
-                .zip([&kind.verb, &kind.object])
-                .all(|(word, own)| word.eq_ignore_ascii_case(own))
+            command.split_whitespace().zip([&kind.verb, &kind.object]).all(|(word, own)| {
+                word.eq_ignore_ascii_case(own)
+                    || word
+                        .rsplit_once('.')
+                        .is_some_and(|(_, table)| kind.object == *own && table.eq_ignore_ascii_case(own))
+            })
         };
         self.fits(kind.protocol)
             && self.method.as_deref().is_none_or(is_method)

@@ -36,6 +36,7 @@ const GATE: [(&str, &str, &str); 7] = [
 const NIGHTLY: [(&str, &str, &str); 50] = [
     ("all_services", "1-40", "services=yes"),
     ("services_on_local", "1-20", "services=yes provider=local"),
+    ("hang_at_a_low_rate", "1-3", "twist=service-pool-without-timeout fault=half-open sparse=yes"),
     ("read_errors", "1-2", "twist=ignores-read-errors members=none"),
     ("old_entries_are_committed", "1", "twist=commits-old-entry fault=none"),
     ("stops_without_crashes", "1", "twist=forgets-at-a-stop trial=hunt members=none apps=0 shrinks=no"),

@@ -84,6 +84,8 @@ async fn release(on: &Injection, node: usize) -> Result<(), Error> {
     deployment.excuses.end(on.id, node);
     if deployment.is_free(node) && deployment.running(node) < deployment.programs(node).len() {
         deployment.hold_down(on.id, node).await?;
+    } else if deployment.is_free(node) {
+        deployment.excuses.promise_restart(node);
     }
     deployment.let_up(on.id, node).await.map(drop)
 }

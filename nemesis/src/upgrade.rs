@@ -12,11 +12,13 @@ use serde_json::{Map, Value as Json};
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
 use squall_engine::{Error, Injection};
+use squall_facts::UNTESTED;
+use squall_facts::notes::warning;
 
 use crate::background::{Background, sleep};
 use crate::restarts::{counts, serves};
 use crate::validate::Validate;
-use crate::victims::{Victims, counted, draw, resolve};
+use crate::victims::{Victims, counted, draw, names, resolve};
 
 /// The fault `upgrade`. `to` holds the target's options after the upgrade, beside those that it has.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -72,7 +74,14 @@ impl Fault for Upgrade {
         let (on, these) = (on.clone(), nodes.clone());
         Ok(Background::start(nodes, description, |stop| async move {
             let (mut started, mut served) = (0, 0);
-            let (begun, turn) = (Instant::now(), on.lasts.mul_f64(SPREAD) / these.len().max(1) as u32);
+            let changes = |node: &usize| {
+                upgraded.programs(*node, &on.deployment.layout) != on.deployment.programs(*node)
+            };
+            let mut left = Vec::from_iter(these.iter().copied().filter(changes));
+            let changing = left.len();
+            let begun = Instant::now();
+            let lasts = on.deployment.main_end.get().map_or(on.lasts, |end| on.lasts.min(*end - begun));
+            let turn = lasts.mul_f64(SPREAD) / these.len().max(1) as u32;
             for (node, number) in these.into_iter().zip(0..) {
                 if !sleep(&stop, (turn * number).saturating_sub(begun.elapsed())).await || stop.is_stopped() {
                     break;
@@ -81,13 +90,22 @@ impl Fault for Upgrade {
                 let gone = on.deployment.running(node) == 0;
                 let programs = upgraded.programs(node, &on.deployment.layout);
                 on.deployment.run_instead(node, programs);
+                left.retain(|other| *other != node);
                 started += usize::from(on.deployment.let_up(on.id, node).await? && gone);
                 served += usize::from(serves(&on.deployment, node, on.deployment.ready_limit, &stop).await);
+            }
+            if !left.is_empty() {
+                let text = format!(
+                    "{UNTESTED}the `upgrade` of {}, because the fault ended first; let it last longer",
+                    names(&on.deployment, &left)
+                );
+                on.deployment.recorder.tell(warning(None, text));
             }
             let mut measured = counts([("nodes_upgraded", started), ("served_again", served)]);
             measured.insert("version".into(), version.into());
             Ok(Evidence {
-                effective: started > 0,
+                // Other roles are only restarted.
+                effective: started > 0 && (left.is_empty() || left.len() < changing),
                 description: format!(
                     "{} restarted, of which {served} became ready",
                     counted(started, "node")

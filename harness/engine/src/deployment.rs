@@ -72,6 +72,9 @@ pub struct Deployment {
     pub ready_limit: Duration,
     /// The leaders of roles by their names, except the one that `leader` has.
     pub(crate) role_leaders: BTreeMap<String, LeaderView>,
+    /// When the main phase is planned to end.
+    #[doc(hidden)]
+    pub main_end: std::sync::OnceLock<std::time::Instant>,
     /// Keeps injections apart that would undo each other.
     #[doc(hidden)]
     pub turns: turns::Turns,
@@ -165,6 +168,7 @@ impl Deployment {
             criteria: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
+            main_end: std::sync::OnceLock::new(),
             turns: turns::Turns::default(),
             nodes,
             net,

@@ -596,6 +596,7 @@ impl<'a> ActiveRun<'a> {
         let clock = self.deployment.recorder.clock();
         let main_from = clock.now() + self.spec.warm_up.as_nanos() as u64;
         let until = main_from + self.spec.time_limit.as_nanos() as u64;
+        self.deployment.main_end.get_or_init(|| clock.instant(until));
         let mut generator = self.spec.workload.generator(&self.setting());
         if let Some(rate) = self.spec.rate {
             generator = Box::new(Rate::new(rate, clock.now(), generator));

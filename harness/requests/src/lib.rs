@@ -21,6 +21,7 @@ mod outbox;
 mod protocols;
 mod reader;
 mod relay;
+mod repetition;
 mod request;
 mod rule;
 mod session;

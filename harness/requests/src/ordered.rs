@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use crate::board::Hit;
-use crate::outbox::{CLIENT, Out, REPEATED_MAX, SERVER, slices};
+use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEATED_MAX, SERVER, slices};
 use crate::protocols::{Decoder, Part, Piece, Refusal};
 use crate::session::Context;
 use crate::{ErrorReply, Harm, Opaque, When};
@@ -26,16 +26,31 @@ struct Pending {
 pub(crate) struct Ordered {
     decoder: Box<dyn Decoder>,
     pending: VecDeque<Pending>,
+    /// What the client gets in place of the current reply, and when at the latest. No bytes mean a reset.
+    farewell: Option<(Instant, Vec<u8>)>,
 }
 
 impl Ordered {
     pub fn new(decoder: Box<dyn Decoder>) -> Ordered {
-        Ordered { decoder, pending: VecDeque::new() }
+        Ordered { decoder, pending: VecDeque::new(), farewell: None }
     }
 
     /// Whether the server has got something else than a request that is still open.
     pub fn is_changed(&self) -> bool {
-        self.pending.iter().any(|it| it.is_refused)
+        self.farewell.is_some() || self.pending.iter().any(|it| it.is_refused)
+    }
+
+    /// When to call [`Ordered::take_leave`].
+    pub fn due(&self) -> Option<Instant> {
+        self.farewell.as_ref().map(|(due, _)| *due)
+    }
+
+    /// Ends the connection if an error is waiting.
+    pub fn take_leave(&mut self, context: &mut Context) {
+        if let Some((_, bytes)) = self.farewell.take().filter(|_| !context.is_over) {
+            context.out[CLIENT].write(&bytes);
+            context.hang_up(if bytes.is_empty() { Out::Reset } else { Out::Close });
+        }
     }
 
     /// Handles a piece from the client, and returns its length.
@@ -123,9 +138,11 @@ impl Ordered {
         let first = self.pending.front_mut().filter(|_| piece.part != Part::Aside);
         match first.and_then(|it| it.hit.take_if(is_due)).filter(Hit::is_live) {
             Some(hit) => self.harm_reply(hit, piece.part, bytes, context),
+            None if self.farewell.is_some() => {}
             None => context.out[CLIENT].write(bytes),
         }
         if piece.is_last {
+            self.take_leave(context);
             self.pending.pop_front();
             self.answer(context);
         }
@@ -139,8 +156,7 @@ impl Ordered {
                 let farewell =
                     self.decoder.farewell(error, *retry_after).filter(|_| *error != ErrorReply::Reset);
                 let (bytes, error) = farewell.unwrap_or((Vec::new(), ErrorReply::Reset));
-                out.write(&bytes);
-                context.hang_up(if bytes.is_empty() { Out::Reset } else { Out::Close });
+                self.farewell = Some((Instant::now() + ACTING_LIMIT, bytes));
                 return hit.confirm(error);
             }
             Harm::Repeat => {

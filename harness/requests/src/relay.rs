@@ -6,12 +6,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
-use crate::board::Hit;
-use crate::http2::{self, frames::PREFACE};
 use crate::outbox::{CLIENT, Out, SERVER};
+use crate::repetition::repeat;
 use crate::session::Session;
 use crate::tls::{self, Connector, Failure};
 use crate::{Board, Ends, KeyFiles, Opaque, opening};
@@ -25,7 +24,7 @@ const REPEAT_LIMIT: Duration = Duration::from_secs(1);
 const DRAIN_LIMIT: Duration = Duration::from_secs(3);
 const DRAIN_POLL: Duration = Duration::from_millis(5);
 
-type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 /// Opens another connection to the server.
 pub type Dial = Box<dyn Fn() -> Task<io::Result<TcpStream>> + Send + Sync>;
 
@@ -46,7 +45,7 @@ impl std::fmt::Debug for Surroundings {
     }
 }
 
-trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
     fn tcp(&mut self) -> &mut TcpStream;
 }
 
@@ -62,7 +61,7 @@ impl Stream for tokio_rustls::TlsStream<TcpStream> {
     }
 }
 
-fn encrypted(stream: impl Into<tokio_rustls::TlsStream<TcpStream>>) -> Box<dyn Stream> {
+pub(crate) fn encrypted(stream: impl Into<tokio_rustls::TlsStream<TcpStream>>) -> Box<dyn Stream> {
     Box::new(stream.into())
 }
 
@@ -268,39 +267,12 @@ impl Relay {
             Some(Out::Repeat(bytes, hit)) => {
                 let repeated =
                     repeat((self.around.dial)(), self.connector.clone(), std::mem::take(bytes), hit.clone());
-                side.waiting =
-                    Some(Box::pin(async { _ = tokio::time::timeout(REPEAT_LIMIT, repeated).await }));
+                side.waiting = Some(Box::pin(async {
+                    _ = tokio::time::timeout(REPEAT_LIMIT, tokio::spawn(repeated)).await
+                }));
             }
         }
         out.queue.pop_front();
         Poll::Ready(Ok(true))
     }
-}
-
-/// Sends a request on a connection of its own, and waits for the beginning of its reply.
-async fn repeat(
-    dial: Task<io::Result<TcpStream>>,
-    connector: Option<Connector>,
-    request: Vec<u8>,
-    hit: Hit,
-) -> io::Result<()> {
-    let mut server = match connector {
-        Some(connector) => encrypted(connector.connect(dial.await?).await?),
-        None => Box::new(dial.await?),
-    };
-    server.write_all(&request).await?;
-    server.flush().await?;
-    let mut reply = Vec::with_capacity(READ_MAX);
-    while reply.is_empty() || request.starts_with(PREFACE) && !http2::has_answer(&reply) {
-        if server.read_buf(&mut reply).await? == 0 {
-            return Ok(());
-        }
-    }
-    hit.confirm("");
-    // A reset would make the server fail to write the rest of its reply.
-    tokio::spawn(tokio::time::timeout(REPEAT_LIMIT, async move {
-        server.shutdown().await?;
-        tokio::io::copy(&mut server, &mut tokio::io::sink()).await
-    }));
-    Ok(())
 }

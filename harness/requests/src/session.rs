@@ -137,8 +137,10 @@ impl Session {
 
     /// A side has ended, which the other learns in this way.
     pub fn end(&mut self, side: usize, how: Out) {
-        if let State::Multiplexed(streams) = &mut self.state {
-            streams.flush(1 - side, &mut self.context);
+        match &mut self.state {
+            State::Multiplexed(streams) => streams.flush(1 - side, &mut self.context),
+            State::Ordered(ordered) if side == SERVER => ordered.take_leave(&mut self.context),
+            _ => {}
         }
         let out = &mut self.context.out[1 - side];
         if !self.context.is_over {
@@ -151,6 +153,7 @@ impl Session {
     pub fn due(&self) -> Option<(Instant, bool)> {
         match &self.state {
             State::Guessing(due) => due.map(|due| (due, false)),
+            State::Ordered(ordered) => ordered.due().map(|due| (due, true)),
             State::Multiplexed(streams) if !self.context.is_over => streams.due().map(|due| (due, true)),
             _ => None,
         }
@@ -160,6 +163,7 @@ impl Session {
     pub fn wake(&mut self, due: Instant) {
         match &mut self.state {
             State::Multiplexed(streams) => streams.release(due, &mut self.context),
+            State::Ordered(ordered) => ordered.take_leave(&mut self.context),
             _ => self.pass(Opaque::Unknown),
         }
     }

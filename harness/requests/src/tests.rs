@@ -162,3 +162,46 @@ fn redis_stays_read_only_for_the_rest_of_a_pipeline() {
     let got = forwarded(b"*1\r\n$3\r\nSET\r\n*1\r\n$3\r\nGET\r\n*1\r\n$4\r\nSADD\r\n", 1, ErrorReply::Usual);
     assert_eq!(["SET", "GET", "SADD"].map(|verb| got.contains(verb)), [false, true, false]);
 }
+
+#[test]
+fn an_error_after_the_server_has_acted_waits_for_the_end_of_its_reply() {
+    use crate::http2::frames::{SETTINGS, frame, headers};
+    let status = |code: &str| headers(1, &vec![(":status".into(), code.into())], false);
+    let http1 = [
+        "POST / HTTP/1.1\r\n\r\n",
+        "HTTP/1.1 100 -\r\n\r\n",
+        "HTTP/1.1 200 -\r\nContent-Length: 1\r\n\r\n",
+        "a",
+    ]
+    .map(Vec::from);
+    let http2 = [
+        [PREFACE, &headers(1, &vec![], true)].concat(),
+        [frame(SETTINGS, 0, 0, &[]), status("100")].concat(),
+        status("200"),
+        frame(DATA, 1, 1, b"a"),
+    ];
+    for ([request, interim, head, end], ends) in
+        [(&http1, true), (&http1, false), (&http2, true), (&http2, false)]
+    {
+        let board = Arc::<Board>::default();
+        board.add(
+            0,
+            "",
+            Rule {
+                harm: Harm::Error { error: ErrorReply::Usual, has_acted: true, retry_after: None },
+                ..refusing(1)
+            },
+        );
+        let mut session = Session::new(board, Ends { from: None, to: 0, port: 1 });
+        [(CLIENT, request), (SERVER, interim), (SERVER, head)]
+            .into_iter()
+            .for_each(|(side, bytes)| session.feed(side, bytes));
+        assert_eq!(session.take_bytes(CLIENT), *interim);
+        if ends {
+            session.feed(SERVER, end)
+        } else {
+            session.wake(session.due().unwrap().0)
+        }
+        assert!(session.take_bytes(CLIENT).windows(3).any(|it| it == b"502") && session.due().is_none());
+    }
+}

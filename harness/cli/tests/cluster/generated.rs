@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 50] = [
+const NIGHTLY: [(&str, &str, &str); 51] = [
     ("all_services", "1-40", "services=yes"),
     ("services_on_local", "1-20", "services=yes provider=local"),
     ("hang_at_a_low_rate", "1-3", "twist=service-pool-without-timeout fault=half-open sparse=yes"),

@@ -21,6 +21,8 @@ struct Inner {
     spoilt: BTreeSet<usize>,
     /// The nodes of which only calls on sockets have failed.
     only_sockets: BTreeSet<usize>,
+    /// The nodes whose next excused exit is followed by a start.
+    restarts: BTreeSet<usize>,
     /// When each node was first excused.
     since: BTreeMap<usize, Instant>,
 }
@@ -59,6 +61,16 @@ impl Excuses {
                 inner.until.insert(node, Instant::now() + GRACE);
             }
         });
+    }
+
+    /// The node is started once more if it exits while it is still excused, as a program does that cleans up first.
+    #[doc(hidden)]
+    pub fn promise_restart(&self, node: usize) {
+        self.with(|inner| inner.restarts.insert(node));
+    }
+
+    pub(crate) fn take_restart(&self, node: usize) -> bool {
+        self.with(|inner| inner.restarts.remove(&node)) && self.now(node)
     }
 
     /// A node's data was spoilt for good.

@@ -64,7 +64,9 @@ impl Watched {
             };
             let by_role = if let AfterExit::RestartAfter(delay) = after_exit { Some(delay) } else { None };
             let has_finished = after_exit == AfterExit::Finished;
-            let watchdog = watchdog.filter(|_| !has_finished).or(by_role);
+            let is_promised = !has_finished && deployment.excuses.take_restart(index) && !event.expected;
+            let watchdog =
+                watchdog.filter(|_| !has_finished).or(by_role).or(is_promised.then_some(Duration::ZERO));
             let serves = served.load(Ordering::Relaxed);
             // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
             let leaves = deployment.roll.standing(index) != Standing::Member;

@@ -4,13 +4,14 @@
 //! the connection are sent as literals.
 
 pub(crate) mod frames;
+mod window;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
 use crate::board::Hit;
 use crate::errors::UNAVAILABLE;
-use crate::outbox::{CLIENT, Out, REPEATED_MAX, SERVER, slices};
+use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEATED_MAX, SERVER, slices};
 use crate::protocols::Decoded;
 use crate::request::{Request, is_idempotency_key};
 use crate::session::Context;
@@ -36,8 +37,6 @@ struct Stream {
     has_ended: [bool; 2],
     /// Whether squall has ended it, so that its frames are dropped.
     is_dead: bool,
-    /// Whether the server's headers were dropped, because an error replaces them.
-    lacks_headers: bool,
     /// Its request on a connection of its own, if it is to be repeated.
     copy: Vec<u8>,
 }
@@ -54,6 +53,10 @@ pub(crate) struct Multiplexed {
     /// The server's `SETTINGS` must be the client's first frame, so those of squall wait here for it.
     early: Vec<u8>,
     has_settings: bool,
+    /// The streams whose reply has lost its headers to an error, and when that follows at the latest.
+    headless: BTreeMap<u32, Instant>,
+    /// Those of what each side gets.
+    windows: [window::Window; 2],
 }
 
 /// Whether these first bytes of a side are of HTTP/2. A server need not wait for the client.
@@ -62,17 +65,6 @@ pub(crate) fn begins(side: usize, bytes: &[u8]) -> bool {
         CLIENT => bytes.starts_with(&PREFACE[..12]),
         _ => matches!(bytes, [0, 0, len, SETTINGS, 0, 0, 0, 0, 0, ..] if len % 6 == 0),
     }
-}
-
-/// Whether these first bytes from a server have the answer to a repeated request.
-pub(crate) fn has_answer(mut bytes: &[u8]) -> bool {
-    while let Some(first) = Frame::first(bytes) {
-        if first.ends_stream() || matches!(first.kind, DATA | RST_STREAM) {
-            return true;
-        }
-        bytes = &bytes[HEAD + first.payload.len()..];
-    }
-    false
 }
 
 fn request(headers: &Headers) -> Request {
@@ -128,12 +120,16 @@ impl Multiplexed {
             return Ok(Some(PREFACE.len()));
         }
         let Some(first) = Frame::first(bytes) else { return Ok(None) };
-        let (mut len, mut literal) = (HEAD + first.payload.len(), None);
+        let (mut len, mut literal, mut is_interim) = (HEAD + first.payload.len(), None, false);
         if first.kind == PUSH_PROMISE {
             return Err(Opaque::Uses("server push"));
+        } else if let (WINDOW_UPDATE, 0, Ok(room)) = (first.kind, first.stream, first.payload.try_into()) {
+            literal =
+                self.windows[side].widen(u32::from_be_bytes(room), &mut context.out[side]).map(window::grant);
         } else if first.kind == HEADERS {
             let Some((block, all)) = first.block(bytes)? else { return Ok(None) };
             let headers = self.tables[side].decode(&block).map_err(|_| Opaque::Malformed)?;
+            is_interim = headers.iter().any(|(name, value)| name == b":status" && value.starts_with(b"1"));
             if side == CLIENT && first.stream > self.newest {
                 self.open(first, &headers, context);
             }
@@ -143,10 +139,14 @@ impl Multiplexed {
         let bytes = literal.as_deref().unwrap_or(&bytes[..len]);
         match self.streams.remove(&first.stream) {
             Some(mut stream) => {
-                self.carry(&mut stream, side, first, bytes, context);
+                // A client may wait for `100 Continue` before it sends its body.
+                match is_interim && !stream.is_dead {
+                    true => self.send(1 - side, first.stream, bytes, context),
+                    false => self.carry(&mut stream, side, first, bytes, context),
+                }
                 self.streams.insert(first.stream, stream);
             }
-            None => context.out[1 - side].write(bytes),
+            None => self.write(1 - side, first.stream, bytes, context),
         }
         if side == SERVER && !std::mem::replace(&mut self.has_settings, true) {
             context.out[CLIENT].write(&std::mem::take(&mut self.early));
@@ -189,11 +189,15 @@ impl Multiplexed {
             (Harm::Delay(When::Before, _), CLIENT) => this.kind == DATA,
             (_, CLIENT) => false,
             (Harm::Delay(When::Before | When::After, _), _) => true,
+            (Harm::Error { .. }, _) => this.ends_stream(),
             // A server of gRPC may send its headers before it acts.
             _ => this.ends_stream() || !content.is_empty(),
         };
-        // Once the server's headers were held back, the error must follow.
-        stream.hit.take_if(|hit| !stream.lacks_headers && !hit.is_live());
+        // Once the server's headers were held back, the error must follow, unless the stream is reset.
+        let is_abandoned = this.kind == RST_STREAM && self.headless.contains_key(&this.stream);
+        stream.hit.take_if(|hit| {
+            this.kind == RST_STREAM || !self.headless.contains_key(&this.stream) && !hit.is_live()
+        });
         let mut passed = 0;
         if let Some(hit) = stream.hit.take_if(is_due) {
             passed = self.harm(hit, stream, (side, this), bytes, context);
@@ -205,14 +209,17 @@ impl Multiplexed {
                 stream.copy.extend(frame(DATA, this.ends_stream().into(), 1, content));
                 stream.hit.take_if(|_| stream.copy.len() > REPEATED_MAX);
             }
-            stream.lacks_headers |= is_replaced;
+            if is_replaced {
+                self.headless.entry(this.stream).or_insert_with(|| Instant::now() + ACTING_LIMIT);
+            }
             if !stream.is_dead && !is_replaced {
+                stream.is_dead = is_abandoned;
                 return self.send(1 - side, this.stream, bytes, context);
             }
         }
         // The receiver gives back the connection's window only for what it has got.
         if let (DATA, dropped @ 1..) = (this.kind, (this.payload.len() - passed) as u32) {
-            self.send(side, 0, &frame(WINDOW_UPDATE, 0, 0, &dropped.to_be_bytes()), context);
+            self.send(side, 0, &window::grant(dropped), context);
         }
     }
 
@@ -227,21 +234,8 @@ impl Multiplexed {
     ) -> usize {
         let (id, content) = (this.stream, this.content().filter(|_| this.kind == DATA).unwrap_or_default());
         let passed = match &hit.harm {
-            Harm::Error { error: ErrorReply::Reset, .. } => {
-                context.hang_up(Out::Reset);
-                hit.confirm(ErrorReply::Reset);
-                return this.payload.len();
-            }
-            Harm::Error { error, has_acted, retry_after } => {
-                let (headers, error) = error_headers(hit.kind.protocol, error, *has_acted, *retry_after);
-                self.send(CLIENT, id, &frames::headers(id, &headers, true), context);
-                self.kill(
-                    stream,
-                    id,
-                    [(!stream.has_ended[CLIENT]).then_some(NO_ERROR), has_acted.then_some(CANCEL)],
-                    context,
-                );
-                hit.confirm(error);
+            Harm::Error { .. } => {
+                self.fail(&hit, stream, id, context);
                 return 0;
             }
             Harm::Repeat => {
@@ -261,16 +255,35 @@ impl Multiplexed {
             Harm::Delay(When::Body, delay) if !content.is_empty() => {
                 let parts = slices(content, *delay).map(|(due, part)| (due, frame(DATA, 0, id, part)));
                 let end = this.ends_stream().then(|| (Instant::now(), frame(DATA, END_STREAM, id, &[])));
-                self.delayed.insert((CLIENT, id), parts.chain(end).collect());
+                parts.chain(end).for_each(|part| self.delay(CLIENT, id, part, context));
                 content.len()
             }
             Harm::Delay(_, delay) => {
-                self.delayed.insert((1 - side, id), [(Instant::now() + *delay, bytes.to_vec())].into());
+                self.delay(1 - side, id, (Instant::now() + *delay, bytes.to_vec()), context);
                 this.payload.len()
             }
         };
         hit.confirm("");
         passed
+    }
+
+    /// Answers a stream with the error of its fault.
+    fn fail(&mut self, hit: &Hit, stream: &mut Stream, id: u32, context: &mut Context) {
+        let Harm::Error { error, has_acted, retry_after } = &hit.harm else { return };
+        self.headless.remove(&id);
+        if *error == ErrorReply::Reset {
+            context.hang_up(Out::Reset);
+            return hit.confirm(error);
+        }
+        let (headers, error) = error_headers(hit.kind.protocol, error, *has_acted, *retry_after);
+        self.send(CLIENT, id, &frames::headers(id, &headers, true), context);
+        self.kill(
+            stream,
+            id,
+            [(!stream.has_ended[CLIENT]).then_some(NO_ERROR), has_acted.then_some(CANCEL)],
+            context,
+        );
+        hit.confirm(error);
     }
 
     /// Ends a stream, and tells each side that has a reason here.
@@ -284,29 +297,56 @@ impl Multiplexed {
 
     /// Sends frames of a stream to a side, after those that are delayed.
     fn send(&mut self, to: usize, stream: u32, bytes: &[u8], context: &mut Context) {
-        match self.delayed.get_mut(&(to, stream)) {
-            Some(queue) => queue.push_back((Instant::now(), bytes.to_vec())),
-            None if to == CLIENT && !self.has_settings => self.early.extend_from_slice(bytes),
-            None => context.out[to].write(bytes),
+        if self.delayed.contains_key(&(to, stream)) {
+            self.delay(to, stream, (Instant::now(), bytes.to_vec()), context);
+        } else if to == CLIENT && !self.has_settings {
+            self.early.extend_from_slice(bytes);
+        } else {
+            self.write(to, stream, bytes, context);
         }
     }
 
-    /// The time of the next delayed frame.
-    pub fn due(&self) -> Option<Instant> {
-        self.delayed.values().filter_map(|queue| Some(queue.front()?.0)).min()
+    fn write(&mut self, to: usize, stream: u32, bytes: &[u8], context: &mut Context) {
+        match stream {
+            0 => context.out[to].write(bytes),
+            _ => self.windows[to].write(bytes, &mut context.out[to]),
+        }
     }
 
-    /// Sends the frames that are delayed up to this time.
+    fn delay(&mut self, to: usize, stream: u32, (due, bytes): (Instant, Vec<u8>), context: &mut Context) {
+        self.send(1 - to, 0, &window::grant(window::cost(&bytes)), context);
+        self.delayed.entry((to, stream)).or_default().push_back((due, bytes));
+    }
+
+    /// The time of the next delayed frame or error.
+    pub fn due(&self) -> Option<Instant> {
+        self.delayed
+            .values()
+            .filter_map(|queue| Some(queue.front()?.0))
+            .chain(self.headless.values().copied())
+            .min()
+    }
+
+    /// Sends the frames and errors that are delayed up to this time.
     pub fn release(&mut self, until: Instant, context: &mut Context) {
         self.delayed.retain(|(to, _), queue| {
             let count = queue.iter().take_while(|(due, _)| *due <= until).count();
-            queue.drain(..count).for_each(|(_, bytes)| context.out[*to].write(&bytes));
+            queue
+                .drain(..count)
+                .for_each(|(_, bytes)| self.windows[*to].write_delayed(&bytes, &mut context.out[*to]));
             !queue.is_empty()
         });
+        while let Some((&id, _)) = self.headless.iter().find(|(_, due)| **due <= until) {
+            self.headless.remove(&id);
+            let Some(mut stream) = self.streams.remove(&id) else { continue };
+            stream.hit.take().into_iter().for_each(|hit| self.fail(&hit, &mut stream, id, context));
+            self.streams.insert(id, stream);
+        }
     }
 
     /// Hands all delayed frames for a side to its outbox, because the end of the connection follows them.
     pub fn flush(&mut self, to: usize, context: &mut Context) {
+        self.windows[to].waiting.drain(..).for_each(|bytes| context.out[to].write(&bytes));
         let own = self.delayed.range_mut((to, 0)..=(to, u32::MAX)).filter(|_| !context.is_over);
         for (due, bytes) in own.flat_map(|(_, queue)| queue.drain(..)) {
             context.out[to].push(Out::Wait(due));

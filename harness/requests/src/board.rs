@@ -93,6 +93,8 @@ struct Active {
     fault: &'static str,
     rule: Rule,
     random: Random,
+    /// The requests that it has got. Another rule may take one that it matches.
+    taken: u64,
     outcome: Outcome,
 }
 
@@ -151,7 +153,7 @@ impl Board {
     /// Adds the rule of the injection `id`.
     pub fn add(&self, id: u32, fault: &'static str, rule: Rule) {
         let random = Random::new(rule.seed);
-        self.lock().rules.insert(id, Active { fault, rule, random, outcome: Outcome::default() });
+        self.lock().rules.insert(id, Active { fault, rule, random, taken: 0, outcome: Outcome::default() });
     }
 
     pub fn remove(&self, id: u32) -> Outcome {
@@ -215,10 +217,11 @@ impl Board {
             active.outcome.matched += 1;
             let is_picked = match active.rule.pick {
                 Pick::Share(share) => active.random.hits(share),
-                Pick::First(count) => active.outcome.matched <= count,
+                Pick::First(count) => active.taken < count,
                 Pick::Nth(number) => active.outcome.matched == number,
             };
             if is_picked && hit.is_none() {
+                active.taken += 1;
                 hit = Some(Hit {
                     harm: active.rule.harm.clone(),
                     kind: kind.clone(),

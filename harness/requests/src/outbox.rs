@@ -12,6 +12,8 @@ pub(crate) const SERVER: usize = 1;
 const SLICES: usize = 8;
 /// A longer request is not repeated. This fits into the first window of HTTP/2.
 pub(crate) const REPEATED_MAX: usize = 60_000;
+/// How long a reply waits for that of its repetition. A server may serve one connection at a time.
+pub(crate) const REPEAT_LIMIT: Duration = Duration::from_secs(1);
 /// A server may send its headers before it acts. An error that replaces its reply waits so long for the rest.
 pub(crate) const ACTING_LIMIT: Duration = Duration::from_secs(1);
 

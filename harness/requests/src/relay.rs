@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::task::JoinSet;
 
-use crate::outbox::{CLIENT, Out, SERVER};
+use crate::outbox::{CLIENT, Out, REPEAT_LIMIT, SERVER};
 use crate::repetition::repeat;
 use crate::session::Session;
 use crate::tls::{self, Connector, Failure};
@@ -18,8 +19,6 @@ use crate::{Board, Ends, KeyFiles, Opaque, opening};
 /// A side is not read while so much waits for the other, so that a slow reader slows its writer.
 const WAITING_MAX: usize = 128 << 10;
 const READ_MAX: usize = 32 << 10;
-/// How long a reply waits for that of its repetition. A server may serve one connection at a time.
-const REPEAT_LIMIT: Duration = Duration::from_secs(1);
 /// A reset would discard the bytes before it, which their sender takes for delivered. It waits until none has arrived for this long.
 const DRAIN_LIMIT: Duration = Duration::from_secs(3);
 const DRAIN_POLL: Duration = Duration::from_millis(5);
@@ -94,6 +93,8 @@ struct Relay {
     around: Surroundings,
     connector: Option<Connector>,
     timer: Option<(Instant, Task<()>)>,
+    /// The repetitions that streams of HTTP/2 wait for. Each returns its stream.
+    repetitions: JoinSet<u32>,
     buffer: Vec<u8>,
 }
 
@@ -155,12 +156,20 @@ impl Relay {
             waiting: None,
             draining: None,
         });
-        Some(Relay { sides, session, around, connector, timer: None, buffer: vec![0; READ_MAX] })
+        Some(Relay {
+            sides,
+            session,
+            around,
+            connector,
+            timer: None,
+            repetitions: JoinSet::new(),
+            buffer: vec![0; READ_MAX],
+        })
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         loop {
-            let mut has_moved = self.poll_timer(cx).is_ready();
+            let mut has_moved = self.poll_timer(cx).is_ready() | self.poll_repetitions(cx).is_ready();
             for side in [CLIENT, SERVER] {
                 has_moved |= self.poll_read(side, cx).is_ready();
                 match self.poll_write(1 - side, cx) {
@@ -201,6 +210,20 @@ impl Relay {
         ready!(timer.as_mut().poll(cx));
         self.timer = None;
         self.session.wake(due);
+        Poll::Ready(())
+    }
+
+    fn poll_repetitions(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        for (stream, request, hit) in self.session.context.repetitions.drain(..) {
+            // It goes on if this connection ends.
+            let task = tokio::spawn(repeat((self.around.dial)(), self.connector.clone(), request, hit));
+            self.repetitions.spawn(async move {
+                task.await.ok();
+                stream
+            });
+        }
+        let Some(Ok(stream)) = ready!(self.repetitions.poll_join_next(cx)) else { return Poll::Pending };
+        self.session.resume(stream);
         Poll::Ready(())
     }
 
@@ -264,6 +287,7 @@ impl Relay {
                 side.is_closed = ready!(Pin::new(side.stream.tcp()).poll_shutdown(cx)).map(|()| true)?
             }
             Some(Out::Wait(due)) => side.waiting = Some(Box::pin(self.around.board.clone().wait(*due))),
+            Some(Out::Repeat(_, hit)) if !hit.is_live() => {}
             Some(Out::Repeat(bytes, hit)) => {
                 let repeated =
                     repeat((self.around.dial)(), self.connector.clone(), std::mem::take(bytes), hit.clone());

@@ -38,6 +38,11 @@ pub(crate) async fn repeat(
         let mut has_begun = false;
         while server.read_buf(&mut reply).await? > 0 {
             while let Some((len, is_content, is_last)) = first_piece(&mut http1, &reply) {
+                if let Some(answer) =
+                    Frame::first(&reply).filter(|_| http1.is_none()).and_then(Frame::acknowledgement)
+                {
+                    server.write_all(&answer).await?;
+                }
                 reply.drain(..len);
                 has_begun = http1.is_some();
                 (is_content || is_last).then(&mut confirm);

@@ -26,6 +26,8 @@ pub(crate) struct Context {
     pub out: [Outbox; 2],
     /// Whether a fault has ended the connection.
     pub is_over: bool,
+    /// The requests of HTTP/2 that are to be repeated, each with its stream.
+    pub repetitions: Vec<(u32, Vec<u8>, Hit)>,
     /// The kinds of its latest requests, if someone collects them.
     pub heard: Option<Vec<Kind>>,
 }
@@ -57,6 +59,8 @@ pub(crate) struct Session {
     state: State,
     /// The beginning of each side's next message.
     held: [Vec<u8>; 2],
+    /// A side that has ended while frames of it were delayed, and how.
+    ending: Option<(usize, Out)>,
 }
 
 impl Session {
@@ -67,9 +71,10 @@ impl Session {
             opened: Instant::now(),
             out: Default::default(),
             is_over: false,
+            repetitions: Vec::new(),
             heard: None,
         };
-        Session { context, state: State::Guessing(None), held: Default::default() }
+        Session { context, state: State::Guessing(None), held: Default::default(), ending: None }
     }
 
     /// The server has sent the greeting of MySQL.
@@ -92,6 +97,32 @@ impl Session {
         held.drain(..if self.context.is_over { held.len() } else { at });
         self.held[side] = held;
         lost.into_iter().for_each(|why| self.pass(why));
+        self.settle();
+    }
+
+    /// Passes on the end of a side once its frames have gone. It gets nothing meanwhile, which would draw a reset.
+    fn settle(&mut self) {
+        let Some((side, how)) = self.ending.take() else { return };
+        match &self.state {
+            State::Multiplexed(streams) if !self.context.is_over => {
+                self.context.out[side] = Outbox::default();
+                if streams.holds_for(1 - side) {
+                    self.ending = Some((side, how));
+                    return;
+                }
+                self.context.out[side].push(Out::Close);
+            }
+            _ => {}
+        }
+        self.context.out[1 - side].push(how);
+    }
+
+    /// The repetition of a stream's request has been answered.
+    pub fn resume(&mut self, stream: u32) {
+        if let State::Multiplexed(streams) = &mut self.state {
+            streams.resume(stream, &mut self.context);
+        }
+        self.settle();
     }
 
     /// Handles the beginning of `bytes`, and returns its length. `None` if more is needed.
@@ -137,11 +168,16 @@ impl Session {
 
     /// A side has ended, which the other learns in this way.
     pub fn end(&mut self, side: usize, how: Out) {
+        let other = self.ending.take();
         match &mut self.state {
-            State::Multiplexed(streams) => streams.flush(1 - side, &mut self.context),
+            State::Multiplexed(streams) if other.is_none() && streams.holds_for(1 - side) => {
+                self.ending = Some((side, how));
+                return self.settle();
+            }
             State::Ordered(ordered) if side == SERVER => ordered.take_leave(&mut self.context),
             _ => {}
         }
+        other.into_iter().for_each(|(_, how)| self.context.out[side].push(how));
         let out = &mut self.context.out[1 - side];
         if !self.context.is_over {
             out.write(&std::mem::take(&mut self.held[side]));
@@ -166,6 +202,7 @@ impl Session {
             State::Ordered(ordered) => ordered.take_leave(&mut self.context),
             _ => self.pass(Opaque::Unknown),
         }
+        self.settle();
     }
 
     /// Removes the bytes that wait for a side.

@@ -175,7 +175,7 @@ fn an_error_after_the_server_has_acted_waits_for_the_end_of_its_reply() {
     ]
     .map(Vec::from);
     let http2 = [
-        [PREFACE, &headers(1, &vec![], true)].concat(),
+        [PREFACE, &headers(1, &vec![(":path".into(), "/".into())], true)].concat(),
         [frame(SETTINGS, 0, 0, &[]), status("100")].concat(),
         status("200"),
         frame(DATA, 1, 1, b"a"),
@@ -204,4 +204,31 @@ fn an_error_after_the_server_has_acted_waits_for_the_end_of_its_reply() {
         }
         assert!(session.take_bytes(CLIENT).windows(3).any(|it| it == b"502") && session.due().is_none());
     }
+}
+
+#[test]
+fn a_stream_waits_alone_for_its_repetition_and_the_end_waits_for_it() {
+    use crate::http2::frames::{SETTINGS, frame, headers};
+    use crate::outbox::Out;
+    let board = Arc::<Board>::default();
+    board.add(0, "", Rule { harm: Harm::Repeat, ..refusing(1) });
+    let mut session = Session::new(board, Ends { from: None, to: 0, port: 1 });
+    session.feed(
+        CLIENT,
+        &[
+            PREFACE,
+            &headers(1, &vec![(":path".into(), "/".into())], true),
+            &headers(3, &vec![(":path".into(), "/".into())], true),
+        ]
+        .concat(),
+    );
+    let (settings, [first, second]) =
+        (frame(SETTINGS, 0, 0, &[]), [1, 3].map(|stream| frame(DATA, 1, stream, b"a")));
+    session.feed(SERVER, &[&settings[..], &first, &second].concat());
+    session.end(SERVER, Out::Close);
+    assert_eq!((session.context.repetitions.len(), session.context.out[CLIENT].queue.len()), (1, 1));
+    assert_eq!(session.take_bytes(CLIENT), [settings, second].concat());
+    session.resume(1);
+    assert!(matches!(session.context.out[CLIENT].queue.back(), Some(Out::Close)));
+    assert_eq!(session.take_bytes(CLIENT), first);
 }

@@ -243,8 +243,8 @@ mod tests {
     #[test]
     fn the_part_of_a_secret_that_a_route_keeps_is_masked() {
         assert_eq!(
-            of("HOOK_TOKEN", "T01/bPxRfiCYqZ/9z").text("POST /hook/*/bPxRfiCYqZ/*"),
-            "POST /hook/************/*"
+            of("HOOK_TOKEN", "T01/bPxRfiC/9z").text("POST /hook/*/bPxRfiC/*"),
+            "POST /hook/*********/*"
         );
     }
 

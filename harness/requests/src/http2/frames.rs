@@ -9,9 +9,11 @@ pub(crate) const HEADERS: u8 = 1;
 pub(crate) const RST_STREAM: u8 = 3;
 pub(crate) const SETTINGS: u8 = 4;
 pub(crate) const PUSH_PROMISE: u8 = 5;
+const PING: u8 = 6;
 pub(crate) const WINDOW_UPDATE: u8 = 8;
 const CONTINUATION: u8 = 9;
 pub(crate) const END_STREAM: u8 = 1;
+const ACK: u8 = 1;
 const END_HEADERS: u8 = 4;
 const PADDED: u8 = 8;
 const PRIORITY: u8 = 0x20;
@@ -38,6 +40,13 @@ impl<'a> Frame<'a> {
 
     pub fn ends_stream(self) -> bool {
         matches!(self.kind, DATA | HEADERS) && self.flags & END_STREAM != 0
+    }
+
+    /// The acknowledgement that it asks for, if any.
+    pub fn acknowledgement(self) -> Option<Vec<u8>> {
+        let echo = if self.kind == PING { self.payload } else { &[] };
+        (matches!(self.kind, SETTINGS | PING) && self.flags & ACK == 0)
+            .then(|| frame(self.kind, ACK, 0, echo))
     }
 
     /// The payload of `DATA` or `HEADERS` without padding and priority.

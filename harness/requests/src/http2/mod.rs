@@ -11,7 +11,7 @@ use std::time::Instant;
 
 use crate::board::Hit;
 use crate::errors::UNAVAILABLE;
-use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEATED_MAX, SERVER, slices};
+use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEAT_LIMIT, REPEATED_MAX, SERVER, slices};
 use crate::protocols::Decoded;
 use crate::request::{Request, is_idempotency_key};
 use crate::session::Context;
@@ -25,6 +25,8 @@ use frames::{
 const NO_ERROR: u32 = 0;
 const INTERNAL_ERROR: u32 = 2;
 const CANCEL: u32 = 8;
+/// The setting of a window of 1 GiB, so that the reply to a repetition needs no further grants.
+const WIDE_STREAMS: [u8; 6] = [0, 4, 0x40, 0, 0, 0];
 /// The most streams with a fault that are remembered. Frames can arrive for one long after its end.
 const STREAMS_MAX: usize = 10_000;
 
@@ -162,10 +164,13 @@ impl Multiplexed {
             self.streams.pop_first();
         }
         let copy = match hit.harm {
-            Harm::Repeat => {
-                [PREFACE, &frame(SETTINGS, 0, 0, &[]), &frames::headers(1, headers, first.ends_stream())]
-                    .concat()
-            }
+            Harm::Repeat => [
+                PREFACE,
+                &frame(SETTINGS, 0, 0, &WIDE_STREAMS),
+                &window::grant(1 << 30),
+                &frames::headers(1, headers, first.ends_stream()),
+            ]
+            .concat(),
             _ => Vec::new(),
         };
         self.streams.insert(first.stream, Stream { hit: Some(hit), copy, ..Stream::default() });
@@ -220,6 +225,9 @@ impl Multiplexed {
         // The receiver gives back the connection's window only for what it has got.
         if let (DATA, dropped @ 1..) = (this.kind, (this.payload.len() - passed) as u32) {
             self.send(side, 0, &window::grant(dropped), context);
+            if self.headless.contains_key(&this.stream) && !stream.is_dead {
+                self.send(side, 0, &frame(WINDOW_UPDATE, 0, this.stream, &dropped.to_be_bytes()), context);
+            }
         }
     }
 
@@ -240,9 +248,11 @@ impl Multiplexed {
             }
             Harm::Repeat => {
                 if stream.has_ended[CLIENT] {
-                    context.out[CLIENT].push(Out::Repeat(std::mem::take(&mut stream.copy), hit));
+                    context.repetitions.push((id, std::mem::take(&mut stream.copy), hit));
+                    self.delay(CLIENT, id, (Instant::now() + REPEAT_LIMIT, bytes.to_vec()), context);
+                } else {
+                    self.send(CLIENT, id, bytes, context);
                 }
-                self.send(CLIENT, id, bytes, context);
                 return this.payload.len();
             }
             Harm::Cut => {
@@ -344,13 +354,15 @@ impl Multiplexed {
         }
     }
 
-    /// Hands all delayed frames for a side to its outbox, because the end of the connection follows them.
-    pub fn flush(&mut self, to: usize, context: &mut Context) {
-        self.windows[to].waiting.drain(..).for_each(|bytes| context.out[to].write(&bytes));
-        let own = self.delayed.range_mut((to, 0)..=(to, u32::MAX)).filter(|_| !context.is_over);
-        for (due, bytes) in own.flat_map(|(_, queue)| queue.drain(..)) {
-            context.out[to].push(Out::Wait(due));
-            context.out[to].write(&bytes);
+    /// Ends the delay of a reply.
+    pub fn resume(&mut self, stream: u32, context: &mut Context) {
+        for (_, bytes) in self.delayed.remove(&(CLIENT, stream)).unwrap_or_default() {
+            self.windows[CLIENT].write_delayed(&bytes, &mut context.out[CLIENT]);
         }
+    }
+
+    /// Whether frames for a side wait for their time, or for room.
+    pub fn holds_for(&self, to: usize) -> bool {
+        !self.windows[to].waiting.is_empty() || self.delayed.keys().any(|(side, _)| *side == to)
     }
 }

@@ -141,6 +141,7 @@ fn all_is_every_fault_that_can_be_had_a_few_at_a_time() {
     let destructive = ["lost-fsync", "stale-read", "bit-flip", "truncate", "restore"];
     let mut left: Vec<String> = registry().faults().iter().map(|k| k.name.to_owned()).collect();
     left.retain(|name| !squall_facts::faults::Trait::Interception.is_of(name));
+    left.retain(|name| !squall_facts::faults::Trait::OfApplications.is_of(name));
     let left: Vec<String> =
         left.into_iter().filter(|n| !gone.iter().chain(&destructive).any(|name| name == n)).collect();
     assert_eq!(names(&plan), left);

@@ -61,8 +61,13 @@ pub async fn gone() {
             }
         }
     }
-    // Nothing ran that could have been asked to end. A clock is a page of memory: it can be moved, and nobody reads it.
+    // Nothing ran that could have been asked to end, or that has descriptors or looks up names.
+    // A clock is a page of memory: it can be moved, and nobody reads it.
     nothing_done.sort_unstable();
-    assert_eq!(nothing_done, ["clock", "rolling-restart", "stop"], "all others are errors");
+    assert_eq!(
+        nothing_done,
+        ["clock", "descriptors", "dns", "new-address", "rolling-restart", "stop"],
+        "all others are errors"
+    );
     stage.down().await;
 }

@@ -36,6 +36,7 @@ async fn kills(stage: &mut Stage) {
     assert_eq!((stage.said(1, "up").len(), stage.said(1, "asked").len()), (2, 0), "nobody asked it to end");
 
     let on = stage.inject("stop", json!({}), victim()).await;
+    eventually("it ends", || async { stage.pid(1).is_none() }).await;
     assert_eq!(stage.said(1, "asked").len(), 1, "it was asked, and ended");
     assert_eq!(heard(stage).await, "refused");
     on.end().await;

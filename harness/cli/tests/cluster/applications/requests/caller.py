@@ -62,7 +62,7 @@ def grpc():
 
     same(etcdctl("put", "a", "1").returncode, 0)
     wait()
-    for error in "ResourceExhausted", "Unavailable", "RST_STREAM":
+    for error in "ResourceExhausted", "Unavailable", "Internal":
         case.assertIn(error, etcdctl("put", "a", "1").stderr)
     same(etcdctl("put", "a", "1").returncode, 0)
     # The client retries a read on the same connection.

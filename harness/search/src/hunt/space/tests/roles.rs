@@ -45,7 +45,7 @@ async fn a_run_draws_a_role_and_then_trouble_within_it() {
     assert_eq!(scenarios("locks"), format!("crashes {of_replicas}"));
     assert_eq!(scenarios("app"), "crashes filled inputs races random saturated tears timeouts");
     assert_eq!(scenarios("cache"), "crashes errors filled inputs races random saturated tears timeouts");
-    assert_eq!(scenarios("all"), "random");
+    assert_eq!(scenarios("all"), "random requests");
     for Draw { plan, choices } in &draws {
         let role = choices["role"].as_str();
         assert!(possible.contains(&(role.to_owned(), choices["scenario"].clone())), "{choices:?}");

@@ -77,7 +77,7 @@ impl Fault for NewAddress {
                 on.deployment.let_up(on.id, node).await?;
             }
             let description = match nodes.len() {
-                0 => "no node has looked up its name; connect by the name of a role instead of `{ROLE.address}`".to_owned(),
+                0 => "no node has looked up its name; aim `on` a role that others reach by its name instead of `{ROLE.address}`".to_owned(),
                 count => format!("{} came back with another address, and the old one leads nowhere", counted(count, "node")),
             };
             let measured = counts([("programs_ended", ended), ("addresses_replaced", nodes.len())]);

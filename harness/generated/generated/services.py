@@ -5,7 +5,7 @@ from .project import Map, Project, words
 
 #: A name may go on after a slash, as in `campaigns.FAULTS`.
 FAULTS: dict[str, Map] = {
-    "request-error": {},
+    "request-error": {"share": 0.4},
     "request-error/429": {"to": "api", "route": "/orders/*", "error": 429, "first": 3},
     "request-error/after": {"from": "app", "when": "after", "nth": 1},
     "lost-reply": {"to": "api", "share": 0.5},
@@ -15,7 +15,7 @@ FAULTS: dict[str, Map] = {
     "half-open": {"between": ["app", "api"]},
     "idle-timeout": {"idle": "50ms"},
     "dns": {"kinds": ["not-found", "failure"]},
-    "new-address": {},
+    "new-address": {"on": "api"},
     "oom-kill": {"on": "app"},
     "descriptors": {"on": "app"},
     "own-closed": {},
@@ -71,6 +71,9 @@ def draw_services(dice: Dice) -> Project:
 def campaign(dice: Dice) -> Map:
     fault = {dice["fault"].partition("/")[0]: FAULTS[dice["fault"]]}
     steps: list[Map] = [{"at": "500ms", "for": "3s", "fault": fault}]
+    if dice["fault"] == "descriptors":
+        # A connection that is open at the beginning leaves room for the next ones.
+        steps[0] |= {"for": "1s", "every": "1500ms"}
     beside = dice.pick("beside", "none*3 delay duplicate reorder slow-request")
     if beside != "none":
         options: Map = {"between": ["app", "api"]}

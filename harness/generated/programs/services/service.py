@@ -31,7 +31,7 @@ def book(path: str, key: str) -> tuple[int, bytes]:
             found = re.findall(rb"<(\d+) ([\d.]+)>", os.pread(journal, 1 << 24, 0))
             entries = found if BUG == "ignores-the-key" else set(found)
             return 200, b"[%s]" % b",".join(sorted(order for order, _ in entries))
-        today = datetime.datetime.now(datetime.timezone.utc)
+        today = datetime.datetime.now(datetime.UTC)
         if BUG != "skips-the-leap-day" or (today.month, today.day) != (2, 29):
             entry = f"<{path.rpartition('/')[2]} {key}>".encode()
             if os.write(journal, entry) < len(entry):

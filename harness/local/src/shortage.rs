@@ -51,8 +51,8 @@ fn change_limit(pid: i32, change: impl FnOnce(u64) -> u64) -> Result<Option<(u64
     // SAFETY: writes one structure of ours.
     let read = Errno::result(unsafe { libc::prlimit(pid, libc::RLIMIT_NOFILE, std::ptr::null(), &mut old) });
     let new = libc::rlimit { rlim_cur: change(old.rlim_cur).min(old.rlim_max), ..old };
-    // SAFETY: reads one structure of ours.
     match read.and_then(|_| {
+        // SAFETY: reads one structure of ours.
         Errno::result(unsafe { libc::prlimit(pid, libc::RLIMIT_NOFILE, &new, std::ptr::null_mut()) })
     }) {
         Ok(_) => Ok(Some((new.rlim_cur, old.rlim_cur))),

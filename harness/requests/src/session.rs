@@ -120,7 +120,7 @@ impl Session {
     /// The repetition of a stream's request has been answered.
     pub fn resume(&mut self, stream: u32) {
         if let State::Multiplexed(streams) = &mut self.state {
-            streams.resume(stream, &mut self.context);
+            streams.resume(CLIENT, stream, &mut self.context);
         }
         self.settle();
     }
@@ -171,7 +171,7 @@ impl Session {
         let other = self.ending.take();
         match &mut self.state {
             State::Multiplexed(streams) if other.is_none() && streams.holds_for(1 - side) => {
-                self.ending = Some((side, how));
+                (self.ending, streams.stands_in) = (Some((side, how)), true);
                 return self.settle();
             }
             State::Ordered(ordered) if side == SERVER => ordered.take_leave(&mut self.context),

@@ -232,3 +232,23 @@ fn a_stream_waits_alone_for_its_repetition_and_the_end_waits_for_it() {
     assert!(matches!(session.context.out[CLIENT].queue.back(), Some(Out::Close)));
     assert_eq!(session.take_bytes(CLIENT), first);
 }
+
+#[test]
+fn a_delayed_request_keeps_its_timeout_and_the_limit_on_streams() {
+    use crate::http2::frames::{RST_STREAM, SETTINGS, frame, headers};
+    let board = Arc::<Board>::default();
+    board.add(
+        0,
+        "",
+        Rule { harm: Harm::Delay(When::Before, std::time::Duration::from_secs(2)), ..refusing(1) },
+    );
+    let mut session = Session::new(board, Ends { from: None, to: 0, port: 1 });
+    let call = |stream, timeout: &str| headers(stream, &vec![("grpc-timeout".into(), timeout.into())], false);
+    let abandoned = [frame(DATA, 1, 1, b"a"), frame(RST_STREAM, 0, 1, &[0; 4])].concat();
+    session.feed(SERVER, &frame(SETTINGS, 0, 0, &[0, 3, 0, 0, 0, 2]));
+    session.feed(CLIENT, &[PREFACE, &call(1, "1S"), &abandoned, &call(3, "1S"), &call(5, "1S")].concat());
+    assert_eq!(
+        session.take_bytes(SERVER),
+        [PREFACE, &call(1, "3000m"), &call(3, "1S"), &abandoned, &call(5, "1S")].concat()
+    );
+}

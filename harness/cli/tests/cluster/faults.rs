@@ -192,7 +192,7 @@ pub fn pages() {
         std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
     };
     const CHECKOUT: &str =
-        concat!("['", env!("CARGO_MANIFEST_DIR"), "/../../examples/checkout/target.yaml']");
+        concat!("['", env!("CARGO_MANIFEST_DIR"), "/../../examples/checkout/target.yaml']\nworkloads: [own]");
     let overview = read("faults.md");
     let registry = squall::Registry::default();
     assert!(registry.faults().len() > 20, "all of them are there");
@@ -214,10 +214,7 @@ pub fn pages() {
         assert!(examples.iter().any(uses_it), "{file} has no example of {name}");
         for text in examples {
             let parsed = squall::campaign::Campaign::parse(file, &text.replace("[checkout]", CHECKOUT));
-            let resolved = parsed.map(|mut campaign| {
-                campaign.choose_workload(&registry);
-                campaign.resolve(&registry).map(|plans| plans.len())
-            });
+            let resolved = parsed.map(|campaign| campaign.resolve(&registry).map(|plans| plans.len()));
             assert!(matches!(resolved, Ok(Ok(1..))), "{file}: {resolved:?}");
         }
     }

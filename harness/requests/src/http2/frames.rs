@@ -42,6 +42,12 @@ impl<'a> Frame<'a> {
         matches!(self.kind, DATA | HEADERS) && self.flags & END_STREAM != 0
     }
 
+    /// The limit on concurrent streams that it sets, if any.
+    pub fn streams_max(self) -> Option<u32> {
+        let mut settings = (self.kind == SETTINGS).then_some(self.payload)?.chunks_exact(6);
+        settings.find_map(|it| it.strip_prefix(&[0, 3])?.try_into().ok()).map(u32::from_be_bytes)
+    }
+
     /// The acknowledgement that it asks for, if any.
     pub fn acknowledgement(self) -> Option<Vec<u8>> {
         let echo = if self.kind == PING { self.payload } else { &[] };

@@ -3,19 +3,19 @@
 //! Headers are compressed against those before them. So from the first fault on, which drops or reorders some, all headers of
 //! the connection are sent as literals.
 
+mod fields;
 pub(crate) mod frames;
 mod window;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Instant;
 
 use crate::board::Hit;
-use crate::errors::UNAVAILABLE;
 use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEAT_LIMIT, REPEATED_MAX, SERVER, slices};
 use crate::protocols::Decoded;
-use crate::request::{Request, is_idempotency_key};
 use crate::session::Context;
-use crate::{ErrorReply, Harm, Opaque, Protocol, When};
+use crate::{ErrorReply, Harm, Opaque, When};
+use fields::{error_headers, extend_timeout, request};
 use frames::{
     DATA, END_STREAM, Frame, HEAD, HEADERS, Headers, PREFACE, PUSH_PROMISE, RST_STREAM, SETTINGS,
     WINDOW_UPDATE, frame,
@@ -29,6 +29,9 @@ const CANCEL: u32 = 8;
 const WIDE_STREAMS: [u8; 6] = [0, 4, 0x40, 0, 0, 0];
 /// The most streams with a fault that are remembered. Frames can arrive for one long after its end.
 const STREAMS_MAX: usize = 10_000;
+
+/// A frame with its earliest time.
+type Delayed = (Instant, Vec<u8>);
 
 /// A stream that a fault has selected.
 #[derive(Default)]
@@ -49,9 +52,14 @@ pub(crate) struct Multiplexed {
     tables: [loona_hpack::Decoder<'static>; 2],
     is_changed: bool,
     newest: u32,
+    /// The streams that the client takes for open, and how many the server allows.
+    open: BTreeSet<u32>,
+    open_max: Option<u32>,
+    /// Whether one side has ended while frames of it are delayed. squall then answers pings for it.
+    pub stands_in: bool,
     streams: BTreeMap<u32, Stream>,
-    /// The delayed frames for a side and a stream, each with its earliest time.
-    delayed: BTreeMap<(usize, u32), VecDeque<(Instant, Vec<u8>)>>,
+    /// The delayed frames for a side and a stream.
+    delayed: BTreeMap<(usize, u32), VecDeque<Delayed>>,
     /// The server's `SETTINGS` must be the client's first frame, so those of squall wait here for it.
     early: Vec<u8>,
     has_settings: bool,
@@ -67,43 +75,6 @@ pub(crate) fn begins(side: usize, bytes: &[u8]) -> bool {
         CLIENT => bytes.starts_with(&PREFACE[..12]),
         _ => matches!(bytes, [0, 0, len, SETTINGS, 0, 0, 0, 0, 0, ..] if len % 6 == 0),
     }
-}
-
-fn request(headers: &Headers) -> Request {
-    let value =
-        |name: &[u8]| String::from_utf8_lossy(headers.iter().find(|it| it.0 == name).map_or(&[], |it| &it.1));
-    let protocol =
-        if value(b"content-type").starts_with("application/grpc") { Protocol::Grpc } else { Protocol::Http };
-    let has_idempotency_key = headers.iter().any(|it| is_idempotency_key(&it.0));
-    Request { has_idempotency_key, ..Request::of_route(protocol, &value(b":method"), &value(b":path")) }
-}
-
-/// The headers of an error, and which error that is.
-fn error_headers(
-    protocol: Protocol,
-    error: &ErrorReply,
-    has_acted: bool,
-    retry_after: Option<u64>,
-) -> (Headers, ErrorReply) {
-    let error = match error {
-        ErrorReply::Usual if protocol == Protocol::Grpc => ErrorReply::Grpc(UNAVAILABLE),
-        ErrorReply::Usual => ErrorReply::Status(error.status(has_acted)),
-        other => other.clone(),
-    };
-    let text = |text: &str| Some(text.to_owned());
-    let all = match error {
-        ErrorReply::Grpc(code) => vec![
-            (":status", text("200")),
-            ("content-type", text("application/grpc")),
-            ("grpc-status", Some(code.to_string())),
-            ("grpc-message", text("error injected by squall")),
-            ("grpc-retry-pushback-ms", retry_after.map(|seconds| format!("{seconds}000"))),
-        ],
-        _ => {
-            vec![(":status", Some(error.to_string())), ("retry-after", retry_after.map(|it| it.to_string()))]
-        }
-    };
-    (all.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect(), error)
 }
 
 impl Multiplexed {
@@ -123,6 +94,11 @@ impl Multiplexed {
         }
         let Some(first) = Frame::first(bytes) else { return Ok(None) };
         let (mut len, mut literal, mut is_interim) = (HEAD + first.payload.len(), None, false);
+        if first.kind == RST_STREAM || side == SERVER && first.ends_stream() {
+            self.open.remove(&first.stream);
+        }
+        self.open_max = first.streams_max().filter(|_| side == SERVER).or(self.open_max);
+        first.acknowledgement().filter(|_| self.stands_in).inspect(|answer| context.out[side].write(answer));
         if first.kind == PUSH_PROMISE {
             return Err(Opaque::Uses("server push"));
         } else if let (WINDOW_UPDATE, 0, Ok(room)) = (first.kind, first.stream, first.payload.try_into()) {
@@ -130,10 +106,10 @@ impl Multiplexed {
                 self.windows[side].widen(u32::from_be_bytes(room), &mut context.out[side]).map(window::grant);
         } else if first.kind == HEADERS {
             let Some((block, all)) = first.block(bytes)? else { return Ok(None) };
-            let headers = self.tables[side].decode(&block).map_err(|_| Opaque::Malformed)?;
+            let mut headers = self.tables[side].decode(&block).map_err(|_| Opaque::Malformed)?;
             is_interim = headers.iter().any(|(name, value)| name == b":status" && value.starts_with(b"1"));
             if side == CLIENT && first.stream > self.newest {
-                self.open(first, &headers, context);
+                self.open(first, &mut headers, context);
             }
             (len, literal) =
                 (all, self.is_changed.then(|| frames::headers(first.stream, &headers, first.ends_stream())));
@@ -156,12 +132,17 @@ impl Multiplexed {
         Ok(Some(len))
     }
 
-    fn open(&mut self, first: Frame<'_>, headers: &Headers, context: &mut Context) {
+    fn open(&mut self, first: Frame<'_>, headers: &mut Headers, context: &mut Context) {
         self.newest = first.stream;
+        self.open.insert(first.stream);
+        self.make_room(context);
         let Some(hit) = context.select(&request(headers)) else { return };
         self.is_changed = true;
         if self.streams.len() >= STREAMS_MAX {
             self.streams.pop_first();
+        }
+        if let Harm::Delay(When::Before, delay) = hit.harm {
+            extend_timeout(headers, delay);
         }
         let copy = match hit.harm {
             Harm::Repeat => [
@@ -174,6 +155,14 @@ impl Multiplexed {
             _ => Vec::new(),
         };
         self.streams.insert(first.stream, Stream { hit: Some(hit), copy, ..Stream::default() });
+    }
+
+    /// Ends the delay of requests that the client has given up, as far as the server would otherwise count too many streams.
+    fn make_room(&mut self, context: &mut Context) {
+        let Some(most) = self.open_max else { return };
+        let abandoned = self.delayed.keys().filter(|(to, id)| *to == SERVER && !self.open.contains(id));
+        let excess = abandoned.rev().skip((most as usize).saturating_sub(self.open.len()));
+        Vec::from_iter(excess.copied()).into_iter().for_each(|(to, id)| self.resume(to, id, context));
     }
 
     /// Handles a frame of a selected stream. `bytes` are what the other side would get.
@@ -299,6 +288,7 @@ impl Multiplexed {
     /// Ends a stream, and tells each side that has a reason here.
     fn kill(&mut self, stream: &mut Stream, id: u32, mut reasons: [Option<u32>; 2], context: &mut Context) {
         stream.is_dead = true;
+        self.open.remove(&id);
         reasons[SERVER].take_if(|_| stream.has_ended == [true; 2]);
         for (side, reason) in reasons.into_iter().enumerate().filter_map(|(side, it)| Some((side, it?))) {
             self.send(side, id, &frame(RST_STREAM, 0, id, &reason.to_be_bytes()), context);
@@ -323,7 +313,7 @@ impl Multiplexed {
         }
     }
 
-    fn delay(&mut self, to: usize, stream: u32, (due, bytes): (Instant, Vec<u8>), context: &mut Context) {
+    fn delay(&mut self, to: usize, stream: u32, (due, bytes): Delayed, context: &mut Context) {
         self.send(1 - to, 0, &window::grant(window::cost(&bytes)), context);
         self.delayed.entry((to, stream)).or_default().push_back((due, bytes));
     }
@@ -354,10 +344,10 @@ impl Multiplexed {
         }
     }
 
-    /// Ends the delay of a reply.
-    pub fn resume(&mut self, stream: u32, context: &mut Context) {
-        for (_, bytes) in self.delayed.remove(&(CLIENT, stream)).unwrap_or_default() {
-            self.windows[CLIENT].write_delayed(&bytes, &mut context.out[CLIENT]);
+    /// Ends the delay of a stream's frames for a side.
+    pub fn resume(&mut self, to: usize, stream: u32, context: &mut Context) {
+        for (_, bytes) in self.delayed.remove(&(to, stream)).unwrap_or_default() {
+            self.windows[to].write_delayed(&bytes, &mut context.out[to]);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Faults on a connection whose replies come in the order of their requests.
 
 use std::collections::VecDeque;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::board::Hit;
 use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEATED_MAX, SERVER, slices};
@@ -17,6 +17,8 @@ struct Pending {
     /// A reply that the server knows nothing of, and whether the connection ends with it.
     answer: Option<(Vec<u8>, bool)>,
     is_refused: bool,
+    /// Its delay on the way to the server.
+    lag: Option<Duration>,
     /// Whether the client has sent all of it.
     is_whole: bool,
     /// Its bytes, if it is to be repeated.
@@ -38,6 +40,13 @@ impl Ordered {
     /// Whether the server has got something else than a request that is still open.
     pub fn is_changed(&self) -> bool {
         self.farewell.is_some() || self.pending.iter().any(|it| it.is_refused)
+    }
+
+    /// The client leaves. That reaches the server as late as its open requests, which the server might otherwise cancel at once.
+    pub fn delay_end(&self, context: &mut Context) {
+        if let Some(lag) = self.pending.iter().filter_map(|it| it.lag).max() {
+            context.out[SERVER].push(Out::Wait(Instant::now() + lag));
+        }
     }
 
     /// When to call [`Ordered::take_leave`].
@@ -106,6 +115,7 @@ impl Ordered {
                 hit.confirm(error);
             }
             Harm::Delay(When::Before, delay) => {
+                pending.lag = Some(*delay);
                 context.out[SERVER].push(Out::Wait(Instant::now() + *delay));
                 hit.confirm("");
             }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::board::Hit;
 use crate::http2::{self, Multiplexed};
 use crate::ordered::Ordered;
-use crate::outbox::{CLIENT, Out, Outbox, SERVER};
+use crate::outbox::{ACTING_LIMIT, CLIENT, Out, Outbox, SERVER};
 use crate::protocols::{self, Guess};
 use crate::request::Request;
 use crate::{Board, Ends, ErrorReply, Filter, Harm, Kind, Opaque, Pick, Rule, When};
@@ -111,6 +111,9 @@ impl Session {
                     return;
                 }
                 self.context.out[side].push(Out::Close);
+                if side == CLIENT {
+                    self.context.out[SERVER].push(Out::Wait(Instant::now() + ACTING_LIMIT));
+                }
             }
             _ => {}
         }
@@ -175,6 +178,7 @@ impl Session {
                 return self.settle();
             }
             State::Ordered(ordered) if side == SERVER => ordered.take_leave(&mut self.context),
+            State::Ordered(ordered) => ordered.delay_end(&mut self.context),
             _ => {}
         }
         other.into_iter().for_each(|(_, how)| self.context.out[side].push(how));

@@ -252,3 +252,10 @@ fn a_delayed_request_keeps_its_timeout_and_the_limit_on_streams() {
         [PREFACE, &call(1, "3000m"), &call(3, "1S"), &abandoned, &call(5, "1S")].concat()
     );
 }
+
+#[test]
+fn redis_reports_a_missing_script_itself() {
+    assert!(
+        forwarded(b"*1\r\n$7\r\nEVALSHA\r\n", 1, ErrorReply::Redis("NOSCRIPT")).contains(&"0".repeat(40))
+    );
+}

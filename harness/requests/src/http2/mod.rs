@@ -8,7 +8,7 @@ pub(crate) mod frames;
 mod window;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::board::Hit;
 use crate::outbox::{ACTING_LIMIT, CLIENT, Out, REPEAT_LIMIT, REPEATED_MAX, SERVER, slices};
@@ -42,6 +42,8 @@ struct Stream {
     has_ended: [bool; 2],
     /// Whether squall has ended it, so that its frames are dropped.
     is_dead: bool,
+    /// The delay of its request. A cancellation takes as long, or the server would have no time to act.
+    lag: Option<Duration>,
     /// Its request on a connection of its own, if it is to be repeated.
     copy: Vec<u8>,
 }
@@ -208,6 +210,9 @@ impl Multiplexed {
             }
             if !stream.is_dead && !is_replaced {
                 stream.is_dead = is_abandoned;
+                if let Some(lag) = stream.lag.filter(|_| side == CLIENT && this.kind == RST_STREAM) {
+                    return self.delay(SERVER, this.stream, (Instant::now() + lag, bytes.to_vec()), context);
+                }
                 return self.send(1 - side, this.stream, bytes, context);
             }
         }
@@ -258,6 +263,7 @@ impl Multiplexed {
                 content.len()
             }
             Harm::Delay(_, delay) => {
+                stream.lag = (side == CLIENT).then_some(*delay);
                 self.delay(1 - side, id, (Instant::now() + *delay, bytes.to_vec()), context);
                 this.payload.len()
             }

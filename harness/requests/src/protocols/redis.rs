@@ -13,9 +13,37 @@ const INFALLIBLE: [&str; 14] = [
     "COMMAND", "CONFIG", "SENTINEL",
 ];
 /// Parts of the names of commands that write.
-const WRITING: [&str; 17] = [
-    "SET", "DEL", "INCR", "DECR", "ADD", "PUSH", "POP", "REM", "MOVE", "APPEND", "TRIM", "STORE", "EXPIRE",
-    "PERSIST", "RENAME", "INSERT", "XACK",
+const WRITING: [&str; 30] = [
+    "SET",
+    "DEL",
+    "INCR",
+    "DECR",
+    "ADD",
+    "PUSH",
+    "POP",
+    "REM",
+    "MOVE",
+    "APPEND",
+    "TRIM",
+    "STORE",
+    "EXPIRE",
+    "PERSIST",
+    "RENAME",
+    "INSERT",
+    "XACK",
+    "UNLINK",
+    "COPY",
+    "FLUSH",
+    "GETEX",
+    "BITOP",
+    "BITFIELD",
+    "MERGE",
+    "CLAIM",
+    "GROUP",
+    "SORT",
+    "SWAPDB",
+    "MIGRATE",
+    "GEORADIUS",
 ];
 /// How much of a command's words is searched.
 const TEXT_MAX: usize = 4096;
@@ -38,7 +66,7 @@ struct Redis {
 }
 
 fn is_write(verb: &str) -> bool {
-    WRITING.iter().any(|part| verb.contains(part))
+    WRITING.iter().any(|part| verb.contains(part)) && !verb.ends_with("_RO") && !verb.ends_with("EXPIRETIME")
 }
 
 /// Whether a server that has just given this error also refuses this command.
@@ -46,7 +74,10 @@ fn also_refuses(error: &str, verb: &str) -> bool {
     match error.split(' ').next() {
         Some("READONLY") => is_write(verb) || ["EVAL", "EVALSHA", "FCALL"].contains(&verb),
         Some("OOM") => {
-            is_write(verb) && !["DEL", "POP", "REM", "TRIM", "EXPIRE"].iter().any(|part| verb.contains(part))
+            is_write(verb)
+                && !["DEL", "UNLINK", "FLUSH", "POP", "REM", "TRIM", "EXPIRE"]
+                    .iter()
+                    .any(|part| verb.contains(part))
         }
         Some("NOSCRIPT" | "TRYAGAIN") => false,
         _ => true,
@@ -148,6 +179,11 @@ impl Decoder for Redis {
             _ if is_write(&kind.verb) => READONLY,
             _ => LOADING,
         };
+        // Within a transaction, only `EXEC` reports a missing script, and the other commands take effect.
+        if message.starts_with("NOSCRIPT") && kind.verb.starts_with("EVALSHA") {
+            let missing = format!("*3\r\n$7\r\nEVALSHA\r\n$40\r\n{:040}\r\n$1\r\n0\r\n", 0);
+            return (Refusal::Instead(missing.into()), ErrorReply::Redis(message));
+        }
         // Like a refused command, an unknown one makes a transaction fail.
         let (instead, prefix): (&[u8], _) = match &*kind.verb {
             "EXEC" => (b"*1\r\n$7\r\nDISCARD\r\n", "EXECABORT Transaction discarded because of: "),

@@ -114,14 +114,14 @@ impl Fault for OomKill {
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let (deployment, choice): (_, u64) = (&on.deployment, field(plan, "process")?);
-        let (nodes, mut children, mut ended) = (resolve(plan, deployment)?, 0, 0);
+        let (nodes, mut children, mut ended) = (resolve(plan, deployment)?, Vec::new(), 0);
         for &node in &nodes {
             let mut programs = programs(deployment, node);
             let first = choice as usize % programs.len().max(1);
             programs.rotate_left(first);
             deployment.excuses.begin_for_sockets(on.id, node);
-            if processes(deployment, node)?.kill_child(&programs, choice)? {
-                children += 1;
+            if let Some(name) = processes(deployment, node)?.kill_child(&programs, choice)? {
+                children.push(format!("the child process `{name}`"));
             } else {
                 ended += deployment.hold_down(on.id, node).await?.saturating_sub(deployment.running(node));
             }
@@ -131,15 +131,11 @@ impl Fault for OomKill {
             for node in nodes {
                 release(&on, node).await?;
             }
-            Ok(Evidence {
-                effective: children + ended > 0,
-                description: format!(
-                    "killed {} of programs, and {} without any",
-                    counted(children, "descendant"),
-                    counted(ended, "program")
-                ),
-                measured: counts([("children_killed", children), ("programs_ended", ended)]),
-            })
+            let measured = counts([("children_killed", children.len()), ("programs_ended", ended)]);
+            let effective = children.len() + ended > 0;
+            let whole = (ended > 0 || !effective).then(|| counted(ended, "whole program"));
+            let victims = Vec::from_iter(children.into_iter().chain(whole)).join(" and ");
+            Ok(Evidence { effective, description: format!("killed {victims}"), measured })
         }))
     }
 }

@@ -2,10 +2,13 @@
 
 use crate::Error;
 
+/// A process with at most so many bytes of its own, such as a shell or `tee`, is not killed for memory beside a larger one.
+pub const SMALL: u64 = 1 << 20;
+
 /// `programs` are the process ids of the node's programs. Probes and test commands are not among their descendants.
 pub trait Processes: Send + Sync {
-    /// Kills one of the programs' descendants, which `choice` selects. False if they have none.
-    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<bool, Error>;
+    /// Kills one of the programs' descendants, which `choice` selects, and returns its name. `None` if none is worth killing.
+    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error>;
 
     /// Lets the programs and their descendants open only `room` more descriptors than they have.
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error>;

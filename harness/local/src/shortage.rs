@@ -7,7 +7,7 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use squall_cluster::Error;
-use squall_cluster::processes::Processes;
+use squall_cluster::processes::{Processes, SMALL};
 
 use crate::usage::stat;
 
@@ -65,6 +65,13 @@ fn open_below(pid: i32, limit: u64) -> u64 {
     numbers(&format!("/proc/{pid}/fd")).filter(|it| (*it as u64) < limit).count() as u64
 }
 
+fn is_large(pid: i32) -> bool {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
+    let kilobytes =
+        |line: &str| line.strip_prefix("RssAnon:")?.split_whitespace().next()?.parse::<u64>().ok();
+    status.lines().find_map(kilobytes).is_some_and(|it| it * 1024 > SMALL)
+}
+
 impl Shortage {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<i32, (u64, u64)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
@@ -72,11 +79,14 @@ impl Shortage {
 }
 
 impl Processes for Shortage {
-    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<bool, Error> {
-        let children =
-            Vec::from_iter(family(programs).into_iter().filter(|pid| !programs.contains(&(*pid as u32))));
-        let child = children.get(choice as usize % children.len().max(1));
-        Ok(child.is_some_and(|pid| kill(Pid::from_raw(*pid), Signal::SIGKILL).is_ok()))
+    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error> {
+        let mut children = family(programs);
+        let has_large = children.iter().any(|pid| is_large(*pid));
+        children.retain(|pid| !programs.contains(&(*pid as u32)) && is_large(*pid) == has_large);
+        Ok(children.get(choice as usize % children.len().max(1)).and_then(|pid| {
+            let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).ok()?;
+            kill(Pid::from_raw(*pid), Signal::SIGKILL).ok().map(|()| name.trim_end().to_owned())
+        }))
     }
 
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {

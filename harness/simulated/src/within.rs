@@ -24,11 +24,19 @@ pub(crate) unsafe fn call(number: u64, args: [u64; 4]) -> io::Result<u64> {
 /// Makes a call whose arguments are all numbers.
 pub(crate) fn plain(number: u64, args: [u64; 4]) -> io::Result<u64> {
     assert!(
-        (own::FORGET..=own::LACKED_DESCRIPTORS).contains(&number),
+        (own::FORGET..=own::LACKED_DESCRIPTORS).contains(&number) && number != own::KILL_CHILD,
         "the call {number:#x} may take pointers"
     );
     // SAFETY: these calls read and write nothing.
     unsafe { call(number, args) }
+}
+
+/// Kills a descendant of a process, and returns its name.
+pub(crate) fn kill_child(id: u32, choice: u64, small: u64) -> io::Result<Option<String>> {
+    let mut name = [0; 16];
+    // SAFETY: the call writes at most 16 bytes.
+    let killed = unsafe { call(own::KILL_CHILD, [id.into(), choice, small, name.as_mut_ptr() as u64]) }?;
+    Ok((killed == 1).then(|| String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned()))
 }
 
 /// Starts a program: its process id.

@@ -31,7 +31,8 @@ const PORT: &str = "9000";
 async fn measure(seed: u64, policy: LinkPolicy, count: u64, size: usize) -> (Received, LinkCounters) {
     for _ in 0..10 {
         let (received, counters) = measure_once(seed, policy, count, size).await;
-        if received.missed == 0 {
+        // Once the sender is gone, its host answers a late acknowledgement with ICMP, which the link counts too.
+        if received.missed == 0 && judged(&counters) == count + ENDS {
             return (received, counters);
         }
     }
@@ -52,7 +53,7 @@ async fn measure_once(seed: u64, policy: LinkPolicy, count: u64, size: usize) ->
     let received = Received::of_text(text().strip_prefix("ready\n").unwrap().strip_suffix("done\n").unwrap());
     let links = host.cluster.links.as_ref().unwrap();
     // The receiver may hear the end before the fabric has seen the last of its repetitions.
-    eventually("every datagram is judged", || async { judged(&links.counters(n(0), n(1))) == count + ENDS })
+    eventually("every datagram is judged", || async { judged(&links.counters(n(0), n(1))) >= count + ENDS })
         .await;
     let counters = links.counters(n(0), n(1));
     host.down().await;

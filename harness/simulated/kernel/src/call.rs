@@ -90,7 +90,7 @@ impl Kernel {
             nr::PERSONALITY => self.personality(a as u32),
             nr::MEMBARRIER => options::membarrier(a as u32),
             nr::MINCORE => options::mincore(call, self.page_size, program),
-            nr::BRK => program.native(call),
+            nr::BRK => self.brk(call, program),
             nr::GETRANDOM => self.fill(a, b, program),
 
             own::START => return self.ask_to_start(),
@@ -127,7 +127,7 @@ impl Kernel {
                 self.date = a as i64;
                 0
             }
-            own::KILL_CHILD => self.kill_child(a as u32, b, program),
+            own::KILL_CHILD => self.kill_child(call.args, program),
             own::LIMIT_DESCRIPTORS => self.limit_descriptors(a as u32, b as u32),
             own::LACKED_DESCRIPTORS if a < address::NODES as u64 => self.lacked_descriptors(a as u8, b != 0),
             own::POINTS => self.points_call(call.args, program),

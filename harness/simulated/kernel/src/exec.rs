@@ -42,11 +42,11 @@ impl Kernel {
         let (process, thread) = self.spawn(self.processes[parent].host, parent)?;
         self.take_after(thread, flags, child_id);
         self.threads[thread].alternate = alternate;
-        let Process { actions, islands, segments, name, .. } = self.processes[parent];
+        let Process { actions, islands, segments, name, allocated, .. } = self.processes[parent];
         let Process { group, session, identity, limits, undumpable, .. } = self.processes[parent];
         self.inherit_descriptors(parent, process);
         let new = &mut self.processes[process];
-        (new.actions, new.islands) = (actions, islands);
+        (new.actions, new.islands, new.allocated) = (actions, islands, allocated);
         (new.segments, new.name, new.group, new.session) = (segments, name, group, session);
         (new.identity, new.limits, new.undumpable) = (identity, limits, undumpable);
         new.quiet = flags & EXIT_SIGNAL == 0;
@@ -95,6 +95,7 @@ impl Kernel {
         self.wake_lock_waiters();
         let p = &mut self.processes[process];
         (p.segments, p.islands, p.executed, p.undumpable) = (0, [Island::default(); 8], true, false);
+        p.allocated = 0;
         p.identity.executed();
         for action in &mut p.actions {
             // What was ignored still is.

@@ -171,7 +171,8 @@ pub mod own {
     /// Moves the date of all programs but the first by so many nanoseconds.
     #[doc(hidden)]
     pub const SET_DATE: u64 = 0x5351_0032;
-    /// Kills a descendant of a process: its id, and a number that selects one. Returns 1 if there was any.
+    /// Kills a descendant of a process: its id, a number that selects one, the size of a small process, and 16 bytes for the victim's name.
+    /// Returns 1 if there was any.
     #[doc(hidden)]
     pub const KILL_CHILD: u64 = 0x5351_0033;
     /// Limits the descriptors of a process and its descendants: its id, and how many more they may open.

@@ -39,11 +39,30 @@ impl Kernel {
             && core::iter::successors(Some(process), parent).take(PROCESSES).any(|it| it == root)
     }
 
+    pub(crate) fn allocate(&mut self, bytes: u64) {
+        self.mine().allocated = self.mine().allocated.saturating_add(bytes);
+    }
+
+    pub(crate) fn brk<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
+        let before = program.native(&Call { number: nr::BRK, args: [0; 6] });
+        let after = program.native(call);
+        self.allocate((after - before).max(0) as u64);
+        after
+    }
+
     /// Answers [`crate::own::KILL_CHILD`].
-    pub(crate) fn kill_child<P: Program>(&mut self, id: u32, choice: u64, program: &mut P) -> i64 {
-        let Some(root) = self.process_of(id) else { return 0 };
-        let mut children = self.places().filter(|it| *it != root && self.is_below(*it, root));
+    pub(crate) fn kill_child<P: Program>(
+        &mut self,
+        [id, choice, small, name, ..]: [u64; 6],
+        program: &mut P,
+    ) -> i64 {
+        let Some(root) = self.process_of(id as u32) else { return 0 };
+        let family = self.places().filter(|it| self.is_below(*it, root));
+        let is_large = |it: usize| self.processes[it].allocated > small;
+        let has_large = family.clone().any(is_large);
+        let mut children = family.filter(|it| *it != root && is_large(*it) == has_large);
         let Some(child) = children.nth(choice as usize % children.clone().count().max(1)) else { return 0 };
+        program.write(name, self.processes[child].name.bytes());
         self.kill(child, signal::KILL.into(), None, program);
         1
     }

@@ -225,6 +225,8 @@ pub struct Process {
     /// The system calls of its threads that have ended, and the processor time of the children that it has waited for.
     pub(crate) calls: u64,
     pub(crate) children_time: u64,
+    /// The bytes of memory that it has asked for. Unlike its resident size, they are the same on every machine.
+    pub(crate) allocated: u64,
     pub(crate) identity: Identity,
     /// Segments of shared memory that it has, a bit each.
     pub(crate) segments: u32,
@@ -261,6 +263,7 @@ impl Process {
         undumpable: false,
         calls: 0,
         children_time: 0,
+        allocated: 0,
         identity: Identity::ROOT,
         segments: 0,
         quiet: false,

@@ -1,6 +1,6 @@
 //! Faults on the single processes of a simulated node.
 
-use squall_cluster::processes::Processes;
+use squall_cluster::processes::{Processes, SMALL};
 use squall_cluster::{Error, Node};
 use squall_kernel::own;
 
@@ -12,10 +12,9 @@ fn ask(number: u64, first: u64, second: u64) -> Result<u64, Error> {
 }
 
 impl Processes for SimulatedNode {
-    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<bool, Error> {
-        programs
-            .iter()
-            .try_fold(false, |done, id| Ok(done || ask(own::KILL_CHILD, (*id).into(), choice)? == 1))
+    fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error> {
+        let killed = programs.iter().find_map(|id| within::kill_child(*id, choice, SMALL).transpose());
+        killed.transpose().map_err(|e| Error::io("killing a simulated process", e))
     }
 
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {

@@ -34,6 +34,9 @@ impl Kernel {
             return Err(errno::ENODEV);
         }
         let address = linux(program, call.number, call.args)? as u64;
+        if flags & ANONYMOUS != 0 && protection & WRITABLE != 0 {
+            self.allocate(len);
+        }
         if flags & (SHARED | ANONYMOUS) == SHARED && self.is_watched() {
             if protection & WRITABLE != 0 {
                 self.fs.request.at[0] = descriptor as i32;

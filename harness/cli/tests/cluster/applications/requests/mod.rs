@@ -55,6 +55,8 @@ pub fn tests() -> Vec<Test> {
         simulated("mariadb").nightly().needs_program("mariadbd", "mariadb-server"),
         clusters("local_requests_fail_as_asked", || fail_as_asked("local", "tls")).needs(can(LinkQuality)),
         Test::new("faults_that_meet_no_requests_or_lookups_say_so", without_traffic),
+        Test::new("a_simulated_kill_for_memory_spares_small_processes", || spares_small("simulated")),
+        clusters("a_local_kill_for_memory_spares_small_processes", || spares_small("local")),
         Test::new("a_date_that_a_certificate_does_not_fit_is_named", wrong_date),
         Test::new("requests_that_tls_hides_are_named", hidden_by_tls),
         simulated("grpc").needs(etcd).needs_program("etcdctl", "etcd-client"),
@@ -120,6 +122,14 @@ fn without_traffic() {
         run.done.stderr
     );
     assert_eq!(effective(run.result()), 1, "only `own-go` has an effect: {}", run.done.stderr);
+}
+
+fn spares_small(provider: &str) {
+    let server = "{ports: {http: 9000}, ready: {port: http}, command: [/bin/sh, -c, \
+                  'while :; do /usr/bin/python3 {dir}/api.py | cat | cat | cat | cat | cat | cat | tee out; done']}";
+    let run = call(provider, "nothing", server, &["{oom-kill: {on: server}}"]);
+    let faults = run.result()["faults"].to_string();
+    assert!(faults.contains("killed the child process `python3`"), "{faults}");
 }
 
 fn hidden_by_tls() {

@@ -80,6 +80,7 @@ impl OfGroup for OwnFault {
 struct Applied {
     node: Arc<dyn squall_cluster::Node>,
     commands: FaultCommands,
+    has_ended: bool,
 }
 
 impl Applied {
@@ -126,6 +127,9 @@ impl Applied {
 impl Undo for Applied {
     /// Healing may have started the node only just now.
     async fn undo(&self) -> Result<(), Error> {
+        if self.has_ended && self.run("prove", &self.commands.prove).await.is_err() {
+            return Ok(());
+        }
         let begun = Instant::now();
         loop {
             match self.end().await {
@@ -149,10 +153,9 @@ async fn keep(
         .ok_or("an earlier injection was still on")?;
     let proof = applied.begin(&stop).await;
     stop.stopped().await;
-    // Another fault may keep the node down now.
-    if applied.end().await.is_err() {
-        deployment.owe(Arc::new(applied));
-    }
+    // Another fault may keep the node down now, and a later power loss may take the end back.
+    let has_ended = applied.end().await.is_ok();
+    deployment.owe(Arc::new(Applied { has_ended, ..applied }));
     proof
 }
 
@@ -178,7 +181,7 @@ impl Fault for OwnFault {
         let (deployment, nodes) = (on.deployment.clone(), resolve(plan, &on.deployment)?);
         let apply = |node: &usize| {
             let commands = deployment.target.described()?.own_fault(&self.name, *node, &deployment.layout)?;
-            Some((*node, Applied { node: deployment.nodes[*node].clone(), commands }))
+            Some((*node, Applied { node: deployment.nodes[*node].clone(), commands, has_ended: false }))
         };
         let all = Vec::from_iter(nodes.iter().filter_map(apply));
         let description = format!("began `{}` on {}", self.name, names(&deployment, &nodes));

@@ -177,7 +177,7 @@ async fn limit(on: Injection, node: usize, room: u32, stop: Stop) -> Result<bool
     processes(deployment, node)?.limit_descriptors(&programs(deployment, node), room)?;
     while goes_on && !is_short {
         goes_on = sleep(&stop, LOOK_EVERY).await;
-        is_short = processes(deployment, node)?.lacks_descriptors()?;
+        is_short = processes(deployment, node)?.lacks_descriptors(room)?;
     }
     stop.stopped().await;
     processes(deployment, node)?.free_descriptors(&programs(deployment, node))?;

@@ -13,8 +13,8 @@ pub trait Processes: Send + Sync {
     /// Lets the programs and their descendants open only `room` more descriptors than they have.
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error>;
 
-    /// Whether a limited process is seen to have run out.
-    fn lacks_descriptors(&self) -> Result<bool, Error>;
+    /// Whether a limited process is seen to have run out of that `room`.
+    fn lacks_descriptors(&self, room: u32) -> Result<bool, Error>;
 
     /// Takes those limits away.
     fn free_descriptors(&self, programs: &[u32]) -> Result<(), Error>;

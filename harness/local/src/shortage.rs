@@ -65,6 +65,21 @@ fn open_below(pid: i32, limit: u64) -> u64 {
     numbers(&format!("/proc/{pid}/fd")).filter(|it| (*it as u64) < limit).count() as u64
 }
 
+/// Whether a connection waits in the queue of one of the process's listeners.
+fn has_waiting_caller(pid: i32) -> bool {
+    let is_own = |inode: &str| {
+        let mut links = numbers(&format!("/proc/{pid}/fd"))
+            .flat_map(|it| std::fs::read_link(format!("/proc/{pid}/fd/{it}")));
+        links.any(|link| link.as_os_str() == &*format!("socket:[{inode}]"))
+    };
+    let tables = ["tcp", "tcp6"]
+        .map(|it| std::fs::read_to_string(format!("/proc/{pid}/net/{it}")).unwrap_or_default());
+    tables.concat().lines().any(|line| match Vec::from_iter(line.split_whitespace())[..] {
+        [_, _, _, "0A", queues, _, _, _, _, inode, ..] => !queues.ends_with(":00000000") && is_own(inode),
+        _ => false,
+    })
+}
+
 fn is_large(pid: i32) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     let kilobytes =
@@ -102,8 +117,10 @@ impl Processes for Shortage {
         Ok(())
     }
 
-    fn lacks_descriptors(&self) -> Result<bool, Error> {
-        Ok(self.lock().iter().any(|(pid, (limit, _))| open_below(*pid, *limit) == *limit))
+    fn lacks_descriptors(&self, room: u32) -> Result<bool, Error> {
+        // Without room, even the table of an idle process is full.
+        let wants_more = |pid| room > 0 || has_waiting_caller(pid);
+        Ok(self.lock().iter().any(|(pid, (limit, _))| open_below(*pid, *limit) == *limit && wants_more(*pid)))
     }
 
     fn free_descriptors(&self, programs: &[u32]) -> Result<(), Error> {

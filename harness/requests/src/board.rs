@@ -9,7 +9,7 @@ use squall_cluster::Random;
 use tokio::sync::watch;
 
 use crate::request::Request;
-use crate::{Harm, Kind, Pick, Rule};
+use crate::{Harm, Kind, Pick, Protocol, Rule};
 
 /// The most kinds between two ends. Further requests count only by their verb, up to twice as many.
 const KINDS_MAX: usize = 60;
@@ -70,6 +70,9 @@ pub struct Survey {
     pub requests: Vec<Seen>,
     /// Who has looked up the name of which node, and whether that was in the main phase.
     pub lookups: Vec<(usize, usize, bool)>,
+    /// The requests between roles that were not decoded, in words.
+    #[serde(default)]
+    pub undecoded: Vec<String>,
 }
 
 impl Survey {
@@ -181,7 +184,12 @@ impl Board {
 
     /// The requests since the last call.
     pub fn take_seen(&self) -> Vec<Seen> {
-        std::mem::take(&mut self.lock().seen).into_values().flat_map(BTreeMap::into_values).collect()
+        std::mem::take(&mut self.lock().seen).into_values().flat_map(with_names_merged).collect()
+    }
+
+    /// The connections that were not decoded.
+    pub fn opaque(&self) -> BTreeSet<(Ends, Opaque)> {
+        self.lock().opaque.clone()
     }
 
     /// The first connection that the proxy has broken without a fault, and why. Such a run has no verdict.
@@ -233,6 +241,28 @@ impl Board {
         }
         hit
     }
+}
+
+/// Routes of one method and length that were each seen once differ in a name, such as a user's. They become one kind.
+fn with_names_merged(kinds: BTreeMap<Kind, Seen>) -> Vec<Seen> {
+    let is_single = |it: &Seen| it.count == 1 && it.kind.protocol == Protocol::Http;
+    let (singles, mut all): (Vec<_>, Vec<_>) = kinds.into_values().partition(is_single);
+    let mut merged = BTreeMap::new();
+    for seen in singles {
+        let join = |sum: &mut Seen| {
+            let pairs = sum.kind.object.split('/').zip(seen.kind.object.split('/'));
+            sum.kind.object = Vec::from_iter(pairs.map(|(a, b)| if a == b { a } else { "*" })).join("/");
+            (sum.count, sum.is_pooled) = (sum.count + 1, sum.is_pooled || seen.is_pooled);
+            sum.has_idempotency_key &= seen.has_idempotency_key;
+            sum.met.extend(seen.met.iter().cloned());
+        };
+        merged
+            .entry((seen.kind.verb.clone(), seen.kind.object.matches('/').count()))
+            .and_modify(join)
+            .or_insert(seen);
+    }
+    all.extend(merged.into_values());
+    all
 }
 
 /// Returns the kind under which the request is counted.

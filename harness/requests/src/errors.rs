@@ -4,6 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::Protocol;
+use crate::protocols::redis;
+use crate::request::Request;
 
 /// gRPC's status codes from 1 on.
 const GRPC: [&str; 16] = [
@@ -66,6 +68,26 @@ impl ErrorReply {
             ErrorReply::SqlState(_) => protocol == Protocol::Postgresql,
             ErrorReply::Mysql(_) => protocol == Protocol::Mysql,
             ErrorReply::Redis(_) => protocol == Protocol::Redis,
+        }
+    }
+
+    /// Whether a real server could refuse this request with it. One that is read-only or full still answers reads.
+    pub(crate) fn can_refuse(&self, Request { kind, text, can_fail, .. }: &Request) -> bool {
+        let writes = || {
+            let is_change =
+                |word: &str| ["INSERT", "UPDATE", "DELETE"].iter().any(|it| word.eq_ignore_ascii_case(it));
+            !["SELECT", "WITH", "COMMIT"].contains(&&*kind.verb)
+                || text.split([' ', '(', '\n', ';']).any(is_change)
+        };
+        match self {
+            ErrorReply::Reset => true,
+            _ if !can_fail => false,
+            ErrorReply::Redis(message) => redis::refuses(message, &kind.verb),
+            ErrorReply::SqlState(state) if state == "25006" => writes(),
+            // Constraints can be deferred.
+            ErrorReply::SqlState(state) if state.starts_with("23") => writes() || kind.verb == "COMMIT",
+            ErrorReply::Mysql(1062 | 1290 | 1451 | 1452 | 1792 | 1836) => writes(),
+            _ => true,
         }
     }
 

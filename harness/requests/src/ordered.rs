@@ -9,6 +9,9 @@ use crate::protocols::{Decoder, Part, Piece, Refusal};
 use crate::session::Context;
 use crate::{ErrorReply, Harm, Opaque, When};
 
+/// More bytes than follow the last row of a result.
+const CUT_OFF: usize = 24;
+
 /// A request whose reply has not ended.
 #[derive(Default)]
 struct Pending {
@@ -140,13 +143,19 @@ impl Ordered {
     /// Handles a piece from the server, and returns its length.
     pub fn reply(&mut self, bytes: &[u8], context: &mut Context) -> Result<Option<usize>, Opaque> {
         let Some(piece) = self.decoder.reply(bytes)? else { return Ok(None) };
-        let bytes = piece.bytes(bytes);
+        let (arrived, bytes, is_alone) = (bytes, piece.bytes(bytes), self.pending.len() == 1);
         let is_due = |hit: &mut Hit| {
             let is_about_body = matches!(hit.harm, Harm::Cut | Harm::Delay(When::Body, _));
             !bytes.is_empty() && (!is_about_body || piece.part != Part::Framing || piece.is_last)
         };
         let first = self.pending.front_mut().filter(|_| piece.part != Part::Aside);
         match first.and_then(|it| it.hit.take_if(is_due)).filter(Hit::is_live) {
+            // The first piece of a result has no rows yet, and a cut among them is the one that programs overlook.
+            Some(hit @ Hit { harm: Harm::Cut, .. }) if is_alone && !hit.kind.protocol.has_routes() => {
+                context.out[CLIENT].write(&arrived[..arrived.len() - CUT_OFF.min(arrived.len().div_ceil(2))]);
+                context.hang_up(Out::Close);
+                hit.confirm("");
+            }
             Some(hit) => self.harm_reply(hit, piece.part, bytes, context),
             None if self.farewell.is_some() => {}
             None => context.out[CLIENT].write(bytes),

@@ -127,9 +127,7 @@ impl Rule {
     }
 
     pub(crate) fn matches(&self, request: &Request) -> bool {
-        let is_refusal =
-            matches!(&self.harm, Harm::Error { error, has_acted: false, .. } if *error != ErrorReply::Reset);
-        (request.can_fail || !is_refusal)
+        !matches!(&self.harm, Harm::Error { error, has_acted: false, .. } if !error.can_refuse(request))
             && self.harm.fits(request.kind.protocol)
             && self.filter.matches(request)
     }

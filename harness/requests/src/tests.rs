@@ -259,3 +259,40 @@ fn redis_reports_a_missing_script_itself() {
         forwarded(b"*1\r\n$7\r\nEVALSHA\r\n", 1, ErrorReply::Redis("NOSCRIPT")).contains(&"0".repeat(40))
     );
 }
+
+#[test]
+fn a_read_gets_no_error_that_only_writes_can_get() {
+    for error in ["READONLY", "OOM"] {
+        let got = forwarded(b"*1\r\n$3\r\nGET\r\n*1\r\n$3\r\nSET\r\n", 1, error.parse().unwrap());
+        assert_eq!(["GET", "SET"].map(|verb| got.contains(verb)), [true, false], "{error}");
+    }
+    let pipeline = b"\0\0\0\x10\0\x03\0\0user\0a\0\0Q\0\0\0\x0dSELECT 1\0Q\0\0\0\x0dUPDATE b\0";
+    let got = forwarded(pipeline, 1, "25006".parse().unwrap());
+    assert_eq!(["SELECT 1", "UPDATE"].map(|text| got.contains(text)), [true, false]);
+}
+
+#[test]
+fn a_result_is_cut_among_its_rows() {
+    let board = Arc::<Board>::default();
+    board.add(0, "", Rule { harm: Harm::Cut, ..refusing(1) });
+    let mut session = Session::new(board, Ends { from: None, to: 0, port: 1 });
+    session.expect_mysql();
+    session.feed(CLIENT, b"\x04\0\0\x01\0\0\0\0\x09\0\0\0\x03SELECT 1");
+    session.feed(SERVER, &[&b"\x01\0\0\x01\x01"[..], &b"\x04\0\0\x05\x03row".repeat(9)].concat());
+    assert_eq!(String::from_utf8(session.take_bytes(CLIENT)).unwrap().matches("row").count(), 6);
+}
+
+#[test]
+fn routes_that_differ_in_a_name_are_one_kind() {
+    let board = Arc::<Board>::default();
+    for path in ["/users/ann/cart", "/health", "/users/bob/cart", "/users/all/carts", "/users/all/carts"] {
+        board.select(
+            Ends { from: None, to: 0, port: 1 },
+            &Request::of_route(Protocol::Http, "GET", path),
+            false,
+        );
+    }
+    let seen =
+        Vec::from_iter(board.take_seen().into_iter().map(|it| format!("{} {}", it.count, it.kind.object)));
+    assert_eq!(seen, ["2 /users/all/carts", "1 /health", "2 /users/*/cart"]);
+}

@@ -36,11 +36,15 @@ impl Deployment {
     /// Says why a fault could not look into some connections, and warns of that once.
     #[doc(hidden)]
     pub fn warn_of_opaque(&self, ends: Ends, why: Opaque) -> String {
-        let text = format!("requests on the connections {} that {why}", self.between(ends));
+        let text = self.undecoded(ends, why);
         if self.proxy.warnings.lock().unwrap_or_else(PoisonError::into_inner).insert(text.clone()) {
             self.recorder.tell(warning(None, format!("{UNTESTED}{text}")));
         }
         text
+    }
+
+    fn undecoded(&self, ends: Ends, why: Opaque) -> String {
+        format!("requests on the connections {} that {why}", self.between(ends))
     }
 
     fn between(&self, Ends { from, to, port }: Ends) -> String {
@@ -148,7 +152,11 @@ pub(crate) fn heal(deployment: &Deployment) -> Result<(), Error> {
     let (late, early) =
         (take_lookups(deployment)?, deployment.proxy.early_lookups.get_or_init(BTreeSet::new));
     let lookups = late.union(early).map(|lookup| (lookup.0, lookup.1, late.contains(lookup))).collect();
-    let survey = Survey { requests: board.take_seen(), lookups };
+    let role = |node| role_of(&*deployment.target, node).map(|role| role.name.clone());
+    let opaque =
+        board.opaque().into_iter().filter(|(ends, _)| ends.from.is_some_and(|it| role(it) != role(ends.to)));
+    let undecoded = opaque.map(|(ends, why)| deployment.undecoded(ends, why)).collect();
+    let survey = Survey { requests: board.take_seen(), lookups, undecoded };
     let text = format!("{} requests were decoded", survey.requests.iter().map(|it| it.count).sum::<u64>());
     let data = serde_json::from_value(serde_json::json!(survey)).unwrap_or_default();
     deployment.recorder.tell(Note { data, ..plain(Survey::NOTE, None, text) });

@@ -3,7 +3,7 @@
 mod http1;
 mod mysql;
 mod postgres;
-mod redis;
+pub(crate) mod redis;
 mod sql;
 
 use crate::request::Request;

@@ -69,6 +69,15 @@ fn is_write(verb: &str) -> bool {
     WRITING.iter().any(|part| verb.contains(part)) && !verb.ends_with("_RO") && !verb.ends_with("EXPIRETIME")
 }
 
+/// Whether a server ever gives this error for this command.
+pub(crate) fn refuses(error: &str, verb: &str) -> bool {
+    match error.split(' ').next() {
+        Some("NOSCRIPT") => verb.starts_with("EVALSHA"),
+        Some("TRYAGAIN") => true,
+        _ => also_refuses(error, verb) || ["EXEC", "EVAL", "EVALSHA", "FCALL"].contains(&verb),
+    }
+}
+
 /// Whether a server that has just given this error also refuses this command.
 fn also_refuses(error: &str, verb: &str) -> bool {
     match error.split(' ').next() {

@@ -1,6 +1,6 @@
 //! The sweep of what roles ask of each other: each kind of request, each pool and each name fails once in each way.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -42,6 +42,8 @@ pub(super) struct Sweep {
     surveys: u32,
     /// Each with the number of runs that have had it.
     trials: Vec<(Trial, u32)>,
+    /// The requests that it cannot see, in words.
+    pub undecoded: BTreeSet<String>,
 }
 
 /// The ways in which the server or a usual proxy can fail these requests.
@@ -76,6 +78,7 @@ impl Sweep {
     /// Learns from a run that has looked at requests.
     pub fn add(&mut self, layout: &Layout, survey: &Survey) {
         self.surveys += 1;
+        self.undecoded.extend(survey.undecoded.iter().cloned());
         let mut add = |fault: &str, way: Json, aim: Json| {
             let trial = Trial { fault: fault.to_owned(), way, aim, is_rare: false };
             if layout.swept.contains(fault)

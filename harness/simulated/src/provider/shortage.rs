@@ -21,7 +21,7 @@ impl Processes for SimulatedNode {
         programs.iter().try_for_each(|id| ask(own::LIMIT_DESCRIPTORS, (*id).into(), room.into()).map(drop))
     }
 
-    fn lacks_descriptors(&self) -> Result<bool, Error> {
+    fn lacks_descriptors(&self, _: u32) -> Result<bool, Error> {
         Ok(ask(own::LACKED_DESCRIPTORS, self.index() as u64, 0)? > 0)
     }
 

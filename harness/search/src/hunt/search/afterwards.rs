@@ -15,11 +15,18 @@ const PART: u32 = 10;
 const OPINION_LIMIT: Duration = Duration::from_secs(60);
 
 impl Search<'_> {
-    /// Warns of what the sweep of requests has not tried yet.
+    /// Warns of what the sweep of requests has not tried yet, or cannot see.
     pub(super) fn warn_of_unswept(&mut self) {
         const UNFINISHED: &str = "the sweep of requests is unfinished";
         let (state, report) = (&self.record.state, &mut self.record.report);
         report.warnings.retain(|it| !it.starts_with(UNFINISHED));
+        for requests in state.behaviours.values().flat_map(|it| &it.sweep.undecoded) {
+            let warning = format!("the sweep leaves out {requests}");
+            if !report.warnings.contains(&warning) {
+                self.observer.hunt_noted(&format!("warning: {warning}"));
+                report.warnings.push(warning);
+            }
+        }
         let faults = BTreeSet::from_iter(state.behaviours.values().flat_map(|it| it.sweep.untried()));
         if !faults.is_empty() && report.new_findings().next().is_none() {
             let warning =

@@ -57,6 +57,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("faults_that_meet_no_requests_or_lookups_say_so", without_traffic),
         Test::new("a_simulated_kill_for_memory_spares_small_processes", || spares_small("simulated")),
         clusters("a_local_kill_for_memory_spares_small_processes", || spares_small("local")),
+        clusters("an_idle_process_lacks_no_descriptors", idle_is_not_short),
         Test::new("a_date_that_a_certificate_does_not_fit_is_named", wrong_date),
         Test::new("requests_that_tls_hides_are_named", hidden_by_tls),
         simulated("grpc").needs(etcd).needs_program("etcdctl", "etcd-client"),
@@ -130,6 +131,12 @@ fn spares_small(provider: &str) {
     let run = call(provider, "nothing", server, &["{oom-kill: {on: server}}"]);
     let faults = run.result()["faults"].to_string();
     assert!(faults.contains("killed the child process `python3`"), "{faults}");
+}
+
+fn idle_is_not_short() {
+    let server = "{ready: {command: 'true'}, command: [/bin/sh, -c, 'sleep 99 | cat']}";
+    let run = call("local", "nothing", server, &["{descriptors: {on: server}}"]);
+    assert_eq!(effective(run.result()), 1, "only `own-go` has an effect: {}", run.done.stderr);
 }
 
 fn hidden_by_tls() {

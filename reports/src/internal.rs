@@ -1,7 +1,7 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::plain::plainly;
-pub use crate::story::{Experiment, Sample, Step, StepKind, Story};
+pub use crate::story::{Excerpt, Experiment, Sample, Step, StepFields, StepKind, Story};
 pub use crate::terminal::summary_with_figures;
 pub use crate::test_cases::{LOG_FILE as TESTS_LOG, log as tests_log};
 

@@ -1,10 +1,13 @@
 //! The story of a finding: what it needs, and what happened, step by step. `story.json` has these names.
 
+pub(crate) mod calls;
 mod sentences;
 
 use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
+use squall_facts::activity::Location;
+use squall_facts::story::Call;
 
 use crate::Rate;
 use crate::text::{at, counted, inert};
@@ -31,6 +34,12 @@ pub struct Story {
     pub experiments: Vec<Experiment>,
     /// What happened, in order of time. One of them is the anomaly.
     pub steps: Vec<Step>,
+    /// The passing run with which the steps are compared, in words.
+    pub twin: Option<String>,
+    /// A weaker fault that gives the same failure, in words.
+    pub weaker: Option<String>,
+    /// Why steps lack their places in the code, and what to do about it.
+    pub hint: Option<String>,
     /// How often branches from different times fail.
     pub rising: Vec<Rate>,
     /// The folder of the smallest run, relative to that of this file.
@@ -82,6 +91,38 @@ pub struct Step {
     pub kind: StepKind,
     /// A sentence.
     pub text: String,
+    /// What the sentence is made of.
+    #[serde(flatten)]
+    pub fields: StepFields,
+}
+
+/// The data of a step. Stories of earlier versions have none.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StepFields {
+    /// Whether it is the best place to start reading the code. At most one step is.
+    pub decisive: bool,
+    /// The index of the operation that it belongs to.
+    pub operation: Option<u32>,
+    /// The system calls that it tells.
+    pub calls: Vec<Call>,
+    /// The calls for the same operation in the passing twin.
+    pub twin_calls: Vec<Call>,
+    /// Where its most telling call was made, the innermost function first.
+    pub locations: Vec<Location>,
+    /// The time of that call.
+    pub call_at_nanos: Option<u64>,
+    /// The source around those locations.
+    pub source: Vec<Excerpt>,
+}
+
+/// Some lines of a file.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Excerpt {
+    /// The place that they surround.
+    pub location: Location,
+    /// Each with its number.
+    pub lines: Vec<(u32, String)>,
 }
 
 /// The source of a step.
@@ -98,6 +139,10 @@ pub enum StepKind {
     Reply,
     /// Requests between nodes that carry an operation's value, or that lack it.
     Message,
+    /// The system calls of a node.
+    Calls,
+    /// Calls that only the passing twin has.
+    Twin,
     /// A new leader.
     Leader,
     /// A program that ended or panicked.
@@ -115,7 +160,7 @@ pub enum StepKind {
 }
 
 impl Story {
-    /// The most steps. With the two lines before them, they fill 15 lines.
+    /// The most steps.
     pub const STEPS_MAX: usize = 13;
 
     /// The steps with their numbers and times. A fault is noted just after its effect, which must not seem to precede it.
@@ -126,12 +171,25 @@ impl Story {
         })
     }
 
+    /// What a reader must know about the steps.
+    pub(crate) fn footnotes(&self) -> impl Iterator<Item = String> {
+        let is_compared =
+            |it: &Step| it.kind == StepKind::Twin || it.fields.calls.iter().any(|it| it.only_here);
+        let twin = self.twin.as_ref().filter(|_| self.steps.iter().any(is_compared));
+        let twin = twin.map(|it| {
+            format!("The passing twin is {it}. It has no call like those marked {}.", calls::ONLY_HERE)
+        });
+        twin.into_iter().chain(self.hint.clone())
+    }
+
     /// The story for a terminal.
     pub fn text(&self) -> String {
         let mut out = inert(&format!("{}: {}", self.target, self.title)) + "\n" + &inert(&self.needs);
         for (number, time, step) in self.numbered() {
-            let _ = write!(out, "\n{number:>3}. {time:>9}  {}", inert(&step.text));
+            let mark = if step.fields.decisive { '>' } else { ' ' };
+            let _ = write!(out, "\n{mark}{number:>2}. {time:>9}  {}", inert(&step.text));
         }
+        self.footnotes().for_each(|note| out += &format!("\n{}", inert(&note)));
         out
     }
 
@@ -155,6 +213,7 @@ impl Story {
         for (number, time, step) in self.numbered() {
             let _ = writeln!(out, "{number}. **{time}** {}", plain(&step.text));
         }
+        self.footnotes().for_each(|note| out += &format!("\n{}\n", plain(&note)));
         let _ = writeln!(out, "\nThis is the smallest run that was found to fail. It has {}.", self.size());
         let tried = Vec::from_iter(self.experiments.iter().filter(|it| it.with.runs + it.without.runs > 0));
         if !tried.is_empty() {
@@ -198,7 +257,13 @@ mod tests {
 
     #[test]
     fn time_never_runs_backwards() {
-        let step = |at_nanos, kind| Step { at_nanos, node: None, kind, text: String::new() };
+        let step = |at_nanos, kind| Step {
+            at_nanos,
+            node: None,
+            kind,
+            text: String::new(),
+            fields: StepFields::default(),
+        };
         let steps = vec![step(1_467_000_000, StepKind::Fault), step(1_466_000_000, StepKind::Loss)];
         let story = Story { steps, ..Story::default() };
         assert_eq!(story.text().matches("1.467 s").count(), 2, "{}", story.text());
@@ -207,7 +272,11 @@ mod tests {
     #[test]
     fn what_a_node_logged_stays_text_in_every_form() {
         let text = "n1 logs </section><script>[a](b) @c \u{1b}[2J\n".to_owned();
-        let step = Step { at_nanos: 1_500_000_000, node: None, kind: StepKind::Log, text };
+        let location = Location { function: text.clone(), file: text.clone(), ..Location::default() };
+        let calls = vec![Call { text: text.clone(), locations: vec![location.clone()], ..Call::default() }];
+        let source = vec![Excerpt { location, lines: vec![(1, text.clone())] }];
+        let fields = StepFields { twin_calls: calls.clone(), calls, source, ..StepFields::default() };
+        let step = Step { at_nanos: 1_500_000_000, node: None, kind: StepKind::Log, text, fields };
         let story = Story { steps: vec![step; Story::STEPS_MAX], ..Story::default() };
         assert!(story.text().lines().count() == 15 && !story.text().contains('\u{1b}'), "{}", story.text());
         assert!(story.markdown().contains("**1.500 s** n1 logs \\</section\\>\\<script\\>\\[a\\](b) `@c`"));

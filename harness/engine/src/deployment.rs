@@ -500,7 +500,7 @@ impl Deployment {
         }
     }
 
-    /// Registers a failed undo action for healing to retry.
+    /// Registers an undo action that has failed, or may not last, for healing to retry.
     pub fn owe(&self, undo: Arc<dyn Undo>) {
         self.owed.lock().unwrap_or_else(PoisonError::into_inner).push(undo);
     }

@@ -3,6 +3,7 @@
 //! The run log and the released types carry maps of JSON and sentences. Those are views: a crate writes and reads them through
 //! the types here, so that a key is spelt once, and rewording a message changes no decision.
 
+pub mod activity;
 pub mod details;
 pub mod faults;
 pub mod notes;

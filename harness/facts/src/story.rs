@@ -1,6 +1,9 @@
 //! The events of which a failure's story is made. `squall-reports` words them. Times are nanoseconds by the history's clock.
 
+use serde::{Deserialize, Serialize};
 use squall_history::Outcome;
+
+use crate::activity::{Location, Verb};
 
 /// How much an event deserves a place in a story, the most first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +38,7 @@ pub enum Event {
     Hit {
         description: String,
         was_leader: bool,
-        backtrace: Vec<String>,
+        backtrace: Vec<Location>,
     },
     /// A node shortens a file after its restart.
     Cut {
@@ -105,6 +108,18 @@ pub enum Event {
         peer: Option<(String, u16)>,
         waited: u64,
         passing_runs: u32,
+        backtrace: Vec<Location>,
+    },
+    /// What a node does in one go. `more` of its calls are left out.
+    Calls {
+        operation: Option<u32>,
+        calls: Vec<Call>,
+        more: u64,
+    },
+    /// What a node does during an operation in the passing twin, and not here.
+    OnlyInTwin {
+        operation: u32,
+        calls: Vec<Call>,
     },
 }
 
@@ -129,4 +144,40 @@ pub struct Request {
     pub is_lost: bool,
     pub reply_has_value: bool,
     pub is_reply_lost: bool,
+}
+
+/// An [`Action`](crate::activity::Action) as a story tells it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Call {
+    pub at_nanos: u64,
+    pub verb: Verb,
+    /// The other end of its connection, and whether that has made it.
+    pub peer: Option<String>,
+    pub serves: bool,
+    pub file: String,
+    pub amount: u64,
+    pub text: String,
+    pub error: Option<String>,
+    /// The innermost first.
+    pub locations: Vec<Location>,
+    /// Whether the passing twin has no call like it.
+    pub only_here: bool,
+    pub remark: Option<Remark>,
+}
+
+/// What other calls show about one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Remark {
+    NeverRead,
+    ReadAt(u64),
+    /// The connection has no data after this request.
+    NeverAnswered,
+    /// It is the reply to this earlier request.
+    ReplyTo(String),
+    /// It repeats a request, with other values of these headers.
+    Repeats(Vec<String>),
+    /// Other threads work on these operations during a stall.
+    Meanwhile(Vec<u32>),
 }

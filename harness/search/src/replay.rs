@@ -8,6 +8,7 @@ mod fix;
 mod inspect;
 mod listings;
 mod properties;
+mod stronger;
 mod study;
 
 use std::num::NonZero;
@@ -170,6 +171,9 @@ pub async fn replay(
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<ReplaySummary> {
     let mut stored = Stored::read(run)?;
+    if options.nearby.is_some() || simulation::nearby(&stored.dir).is_some() {
+        stop_expecting(&mut stored);
+    }
     // A fix may add a file, so folders are first listed as they are now.
     set_listings(&mut stored.plan, Listings::new());
     // It may also add a role, and the roles decide the number of nodes.
@@ -179,8 +183,8 @@ pub async fn replay(
     let mut plan = plan(registry, &stored, options)?;
     if expects_anomaly(&stored.result) {
         observer.replay_note(
-            "warning: this run expects its anomaly, so exit code 0 means that it is still there; to verify a fix, replay a \
-             run without `expect`, such as the one that was found",
+            "warning: this run expects its anomaly, so exit code 0 means that it is still there; to verify a fix, first measure \
+             the failure with `--nearby 200`",
         );
     }
     let runs = Reruns::new(Runner::of(registry, &plan, stop)?, &options.store, "replay", observer)?;
@@ -229,6 +233,13 @@ fn expects_anomaly(run: &RunResult) -> bool {
     run.outcome == RunOutcome::Pass && !findings(run).is_empty()
 }
 
+/// Takes the expected anomaly of a run, such as that of an exported bug, for a failure whose fix is to be verified.
+fn stop_expecting(stored: &mut Stored) {
+    if expects_anomaly(&stored.result) {
+        (stored.plan.expect, stored.result.outcome) = (Default::default(), RunOutcome::Fail);
+    }
+}
+
 fn is_simulated_failure(stored: &Stored) -> bool {
     let failed = stored.result.outcome == RunOutcome::Fail && !stored.findings().is_empty();
     failed && stored.plan.provider.name() == squall_simulated::PROVIDER
@@ -247,10 +258,9 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
         plan.set_simulation(&simulation);
     }
     if options.nearby.is_some() && !is_simulated_failure(stored) {
-        return Err(Refused::new(
-            "--nearby needs a simulated run that failed with an anomaly that no `expect` names; use --times",
-        )
-        .into());
+        return Err(
+            Refused::new("--nearby needs a simulated run that failed with an anomaly; use --times").into()
+        );
     }
     if options.inspects() {
         if plan.provider.name() != squall_simulated::PROVIDER {

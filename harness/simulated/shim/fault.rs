@@ -134,6 +134,9 @@ pub unsafe extern "C" fn on_fault(signal: u32, info: *const u32, mut context: Co
         return;
     }
     if !turn.with(|k| k.handles_fault(signal)) {
+        turn.with(|k| k.note_interruption(squall_kernel::activity::Reason::Crash, signal.into()));
+        context.with_registers(|at| turn.with(|k| k.note_registers(at)));
+        crate::switch::report(turn);
         end(turn, signal);
     }
     let action = turn.with(|k| k.action(signal));

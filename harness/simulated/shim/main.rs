@@ -43,7 +43,9 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
     // SAFETY: a program runs only while it has the turn. `user` gets only the program's own calls, pointers and stack.
     let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
     let call = frame.call();
-    if turn.with(|k| k.enter(&call)) {
+    let yields = turn.with(|k| k.enter(&call));
+    switch::report(turn);
+    if yields {
         switch::others(turn);
     }
     let before = turn.with(|k| k.before_call(&call, frame.callers(), user));

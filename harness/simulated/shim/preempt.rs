@@ -76,6 +76,7 @@ unsafe extern "C" fn on_signal(signal: u32, info: *const u32, mut context: Conte
 unsafe extern "C" fn preempted(mut context: Context) -> ! {
     // SAFETY: the thread has the turn, and the handler's `Turn` is not used again. `user` gets only the program's stack.
     let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
+    switch::report(turn);
     switch::others(turn);
     turn.with(|k| k.preemption_ends());
     if let Some(delivery) = crate::next_handler(turn) {

@@ -1,5 +1,6 @@
 //! Whose turn it is: changing threads and processes.
 
+use squall_kernel::activity::Reason;
 use squall_kernel::{Ask, Call, Program as _, State};
 
 use crate::SHARED;
@@ -56,6 +57,15 @@ pub fn harness(turn: &mut Turn) {
     let current = turn.with(|k| k.current) as usize;
     // SAFETY: a process has the turn only while the current thread is one of its own.
     unsafe { change(turn, me, current) };
+}
+
+/// Shows the running thread to the harness, if the kernel has noted an interruption.
+#[inline(always)]
+pub fn report(turn: &mut Turn) {
+    if turn.with(|k| k.watch.interruption.reason != Reason::Nothing) {
+        turn.with(|k| k.ask = Ask::Records);
+        harness(turn);
+    }
 }
 
 /// Leaves one thread's stack for another's, within the process.

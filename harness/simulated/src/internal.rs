@@ -1,5 +1,6 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
+pub use crate::activity::{ACTIVITY_FILE, take_activity};
 pub use crate::disk::{FileLoss, Loss};
 pub use crate::halt::{Culprit, Halt};
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};

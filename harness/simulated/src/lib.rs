@@ -17,6 +17,7 @@
 //!   peer closes (`kernel/src/stream`).
 //! - Programs see files through their host's root directory (`harness/simulated/src/root`), which needs no namespace.
 
+mod activity;
 mod arch;
 mod backtrace;
 mod birth;

@@ -2,6 +2,16 @@
 
 /// A byte after a zero is taken for a length if it exceeds that of the text after it by at most this much.
 const FRAME: usize = 5;
+/// A message is text if this share of it is printable.
+const PRINTABLE: f64 = 0.4;
+
+/// Whether a message is worth quoting. Random bytes are printable nearly as often, but are not UTF-8.
+pub(crate) fn is_text(head: &[u8]) -> bool {
+    let printable = head.iter().filter(|byte| byte.is_ascii_graphic() || **byte == b' ').count();
+    let invalid: usize = head.utf8_chunks().map(|it| it.invalid().len()).sum();
+    let is_tls = matches!(head, [20..=23, 3, 1..=4, ..]);
+    printable as f64 >= PRINTABLE * head.len() as f64 && 4 * invalid <= head.len() && !is_tls
+}
 
 /// The text in the beginning of a message, with a space for each other byte. Characters stay as they are, so that a secret
 /// can be masked. For the same reason the last word is left out if the message `is_cut`.

@@ -10,15 +10,13 @@ use std::path::Path;
 use squall_kernel::{BEGIN, Happened, Kernel, TrafficEvent};
 
 use crate::decoders::Decoders;
-use crate::readable::text_of;
+use crate::readable::{is_text, text_of};
 
 /// Its name in a run's folder.
 pub const TRAFFIC_FILE: &str = "traffic.txt";
 /// The most messages, and the most bytes of their texts. A run with more has no traffic on record.
 const MESSAGES_MAX: usize = 500_000;
 const TEXT_MAX: usize = 64 << 20;
-/// A message is text if this share of it is printable.
-const PRINTABLE: f64 = 0.4;
 
 /// All messages between hosts and all flushes of a run. Times are nanoseconds since the start of the simulation, and hosts
 /// are indexes of nodes, or 255 for the clients.
@@ -138,8 +136,7 @@ impl Tap {
             Happened::Datagram => event.until.checked_sub(BEGIN),
         };
         let (head, is_cut) = (event.head(), event.head().len() < event.len);
-        let printable = head.iter().filter(|byte| byte.is_ascii_graphic() || **byte == b' ').count();
-        let is_text = printable as f64 >= PRINTABLE * head.len() as f64;
+        let is_text = is_text(head);
         let (text, is_whole) =
             (if is_text { text_of(head, is_cut) } else { String::new() }, is_text && !is_cut);
         let text = if matches!(event.what, Happened::Sent) {

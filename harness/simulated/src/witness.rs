@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use squall_facts::activity::Location;
 use squall_kernel::address::HARNESS;
 use squall_kernel::numbers::FTRUNCATE;
 use squall_kernel::{BEGIN, Call, Kernel, Life, Shared};
@@ -77,8 +78,9 @@ pub struct Held {
     pub at: u64,
     /// Its host.
     pub host: u8,
-    /// The innermost functions that are the program's own, the innermost first. Empty without symbols.
-    pub functions: Vec<String>,
+    /// Its frames, the innermost first. Empty without symbols.
+    #[serde(default)]
+    pub stack: Vec<Location>,
 }
 
 impl Witnessed {
@@ -93,6 +95,9 @@ impl Witnessed {
 pub struct Blocked {
     /// Its host.
     pub host: u8,
+    /// The id of its process.
+    #[serde(default)]
+    pub process: u32,
     /// The name of its process.
     pub program: String,
     /// The name of the call.
@@ -103,6 +108,9 @@ pub struct Blocked {
     pub since: u64,
     /// When it was last seen to wait.
     pub until: u64,
+    /// Its frames, the innermost first, if everything is witnessed.
+    #[serde(default)]
+    pub stack: Vec<Location>,
 }
 
 /// A reply that the fault `lost-reply` has discarded.
@@ -133,7 +141,7 @@ pub(crate) struct Witness {
 
 impl Witness {
     /// Looks at the threads if that is due. Returns the kernel's time of the next look.
-    pub fn survey(&mut self, state: &Shared) -> u64 {
+    pub fn survey(&mut self, state: &Shared, mut symbols: Option<&mut Symbols>) -> u64 {
         let kernel = &state.kernel;
         if kernel.now < self.next_survey {
             return self.next_survey;
@@ -144,15 +152,17 @@ impl Witness {
             if !is_long || process.life != Life::Alive || process.host == HARNESS {
                 continue;
             }
-            let blocked = Blocked {
+            let blocked = || Blocked {
+                stack: symbols.as_mut().map(|it| it.stack(state, place, None)).unwrap_or_default(),
                 host: process.host,
+                process: process.id,
                 program: String::from_utf8_lossy(process.name.bytes()).into_owned(),
                 call: call_name(saved_frame(&state.stacks[place]).call().number),
                 peer: kernel.awaited_peer(place),
                 since: thread.since.saturating_sub(BEGIN),
                 until: kernel.now - BEGIN,
             };
-            self.blocked.insert((thread.id, thread.since), blocked);
+            self.blocked.entry((thread.id, thread.since)).or_insert_with(blocked).until = kernel.now - BEGIN;
         }
         // Only the waits that last until the end of a run matter.
         if self.blocked.len() > WAITS_MAX {
@@ -167,7 +177,7 @@ impl Witness {
         let process = &state.kernel.processes[usize::from(state.kernel.threads[thread].process)];
         let (at, host) = (since - BEGIN, process.host);
         if process.life == Life::Alive && self.held.iter().all(|it| (it.at, it.host) != (at, host)) {
-            self.held.push(Held { at, host, functions: symbols.functions(process, &state.stacks[thread]) });
+            self.held.push(Held { at, host, stack: symbols.stack(state, thread, None) });
         }
     }
 

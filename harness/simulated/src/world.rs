@@ -30,7 +30,7 @@ use crate::start::InContainer;
 use crate::traps::Traps;
 
 /// The place of the first program.
-const FIRST: usize = 1;
+pub(crate) const FIRST: usize = 1;
 /// How long a program may compute without a system call, or be blocked in a real one.
 const COMPUTING: Duration = Duration::from_secs(20);
 /// After so much computing a thread is preempted wherever it is, if something on its node could end its loop.

@@ -59,7 +59,7 @@ impl<'a> Run<'a> {
             (RunOutcome::Fail, Valid::No) => "Invalid",
             (RunOutcome::Unknown, _) | (RunOutcome::Pass, Valid::Unknown) => "Unknown",
             (RunOutcome::Pass, Valid::Yes) => "Valid",
-            (RunOutcome::Pass, Valid::No) => "As expected",
+            (RunOutcome::Pass, Valid::No) => "Reproduced",
         }
     }
 

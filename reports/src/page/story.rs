@@ -4,8 +4,9 @@ use maud::{Markup, html};
 
 use super::hunt::href;
 use super::prose;
-use crate::story::{StepKind, Story};
-use crate::text::{at, percent};
+use crate::story::calls::{clauses, place};
+use crate::story::{Excerpt, Step, StepKind, Story};
+use crate::text::{at, inert, percent};
 
 const BEGIN: &str = r#"<section id="story">"#;
 const END: &str = "</section>";
@@ -26,14 +27,12 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
     let is_this_run = story.run == "." && prefix.is_empty();
     html! {
         p { b { (prose(&story.needs, false)) } }
-        div.scroll { table.story { tbody { @for (number, time, step) in story.numbered() { tr {
+        div.scroll { table.story { tbody { @for (number, time, step) in story.numbered() { tr.decisive[step.fields.decisive] {
             td.right.num.soft { (number) "." }
             td.right.num style="white-space:nowrap" { (time) }
-            td style="white-space:normal;overflow-wrap:anywhere" { @match step.kind {
-                StepKind::Fault | StepKind::Anomaly => b { (prose(&step.text, is_this_run)) },
-                _ => (prose(&step.text, is_this_run)),
-            } }
+            td style="white-space:normal;overflow-wrap:anywhere" { (cell(step, is_this_run)) }
         } } } } }
+        @for note in story.footnotes() { p.soft { (prose(&note, false)) } }
         p.soft {
             "Times and operations are those of "
             @if is_this_run { "this run" } @else {
@@ -43,6 +42,34 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
             a href=(href(&format!("{prefix}{}", story.campaign))) { "Its campaign" }
         }
         @if !story.rising.is_empty() { (rising(story)) }
+    }
+}
+
+fn cell(Step { kind, text, node, fields, .. }: &Step, has_links: bool) -> Markup {
+    let list = |calls| html! { ol { @for clause in clauses(calls) { li { (prose(&clause, false)) } } } };
+    html! {
+        @if fields.decisive { b { "Start here. " } }
+        @match kind {
+            StepKind::Fault | StepKind::Anomaly => b { (prose(text, has_links)) },
+            _ => (prose(text, has_links)),
+        }
+        @if !fields.twin_calls.is_empty() { details {
+            summary { "Side by side" }
+            div.twins { div { b { "This run" } (list(&fields.calls)) } div { b { "The passing twin" } (list(&fields.twin_calls)) } }
+        } }
+        @if !fields.source.is_empty() { details open[fields.decisive] {
+            summary { "Source" }
+            @for Excerpt { location, lines } in &fields.source {
+                div.soft { (prose(&place(location), false)) }
+                pre { @for (number, line) in lines {
+                    @let line = format!("{number:>4}  {}\n", inert(&line.replace('\t', "    ")));
+                    @if location.line == Some(*number) { mark { (line) } } @else { (line) }
+                } }
+            }
+            @if let (Some(time), Some(node)) = (fields.call_at_nanos, node) {
+                div.soft { "For a debugger, replay the smallest run with " code { "--node " (inert(node)) " --stop-at " (time / 1000) "us" } }
+            }
+        } }
     }
 }
 

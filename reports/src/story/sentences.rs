@@ -1,9 +1,11 @@
 //! Words the events of a story.
 
+use squall_facts::activity::Location;
 use squall_facts::story::{Event, Request, SizeBefore, Unflushed};
 use squall_history::Outcome;
 
-use super::{Step, StepKind};
+use super::calls::{clauses, places};
+use super::{Step, StepFields, StepKind};
 use crate::text::{at, counted, duration, shorten};
 
 /// The characters of a log line.
@@ -24,8 +26,20 @@ impl Step {
             Event::Elected => StepKind::Leader,
             Event::Crash { .. } => StepKind::Crash,
             Event::Blocked { .. } => StepKind::Blocked,
+            Event::Calls { .. } => StepKind::Calls,
+            Event::OnlyInTwin { .. } => StepKind::Twin,
         };
-        Step { text: sentence(event, node.as_deref()), at_nanos, node, kind }
+        let mut fields = StepFields::default();
+        match event.clone() {
+            Event::Hit { backtrace, .. } | Event::Blocked { backtrace, .. } => fields.locations = backtrace,
+            Event::Calls { operation, calls, .. } => (fields.operation, fields.calls) = (operation, calls),
+            Event::Operation { index, .. } | Event::Refusal { index, .. } => fields.operation = Some(index),
+            Event::OnlyInTwin { operation, .. } | Event::MissingRequest { operation, .. } => {
+                fields.operation = Some(operation)
+            }
+            _ => {}
+        }
+        Step { text: sentence(event, node.as_deref()), at_nanos, node, kind, fields }
     }
 }
 
@@ -103,21 +117,31 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
             let last = optional(last_line, |line| format!(" Its log ends: {}", shorten(line, LINE)));
             format!("{}.{last}", shorten(description, LINE))
         }
-        Event::Blocked { program, call, peer, waited, passing_runs } => format!(
+        Event::Blocked { program, call, peer, waited, passing_runs, backtrace } => format!(
             "A thread of `{program}`{on} blocks in `{call}`{}, without a timeout, and still waits {} later. No thread \
-             ends like that in {passing_runs} passing runs.",
+             ends like that in {passing_runs} passing runs.{}",
             optional(peer, |(host, port)| format!(" on its connection to {host}:{port}")),
             duration(*waited),
+            backtrace_sentence(backtrace),
+        ),
+        Event::Calls { operation, calls, more } => {
+            let more =
+                if *more > 0 { format!(" ({} not shown)", counted(*more, "call")) } else { String::new() };
+            format!(
+                "{}{node} {}{more}.",
+                optional(operation, |it| format!("For #{it}, ")),
+                clauses(calls).join("; ")
+            )
+        }
+        Event::OnlyInTwin { operation, calls } => format!(
+            "In the passing twin, {node} also {}. Here it does not during #{operation}.",
+            clauses(calls).join("; ")
         ),
     }
 }
 
-fn backtrace_sentence(functions: &[String]) -> String {
-    // The path of a Go package is mostly the address of its repository.
-    let names = functions.iter().map(|it| format!("`{}`", shorten(it.rsplit('/').next().unwrap_or(it), 90)));
-    optional(&functions.first(), |_| {
-        format!(" The thread was in {}.", Vec::from_iter(names).join(", within "))
-    })
+fn backtrace_sentence(locations: &[Location]) -> String {
+    optional(&locations.first(), |_| format!(" The thread was in {}.", places(locations)))
 }
 
 fn unflushed_sentence(Unflushed { file, since, confirmed }: &Unflushed) -> String {

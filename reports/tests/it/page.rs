@@ -232,7 +232,7 @@ fn the_first_words_tell_violation_failure_and_expectation_apart() {
     let broken = Facts { error: Some("a node died".into()), ..facts() };
     let good = Verdict::valid("linearizable");
     assert_eq!(first(&bad, &facts()), "✗ Invalid: results that no order of the operations explains");
-    assert_eq!(first(&bad, &known), "= As expected: results that no order of the operations explains");
+    assert_eq!(first(&bad, &known), "= Reproduced: results that no order of the operations explains");
     assert!(first(&good, &facts()).starts_with("✓ Valid: not violated in "));
     assert!(first(&good, &known).starts_with("✗ Failed: although no violation was found in "));
     assert!(first(&stuck, &facts()).starts_with("✗ Failed: "));

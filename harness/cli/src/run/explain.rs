@@ -87,4 +87,17 @@ pub(super) fn print_story(story: &Story, folder: &Path) {
 fn print_paths(story: &Story, folder: &Path) {
     note(&format!("campaign: {}", folder.join(&story.campaign).display()));
     note(&format!("report: {}", folder.join(&story.run).join("report.html").display()));
+    let stops = story
+        .steps
+        .iter()
+        .zip(1..)
+        .filter_map(|(it, number)| Some((it, number, it.node.as_ref()?, it.fields.call_at_nanos?)));
+    if let Some((_, number, node, time)) = stops.min_by_key(|(step, ..)| !step.fields.decisive) {
+        let [run, node] = [&*folder.join(&story.run).to_string_lossy(), node].map(squall_cluster::shell_word);
+        let time = time / 1000;
+        note(&format!("a debugger at step {number}: squall replay {run} --node {node} --stop-at {time}us"));
+        note(&format!(
+            "a command on the node then: squall replay {run} --node {node} --at {time}us --exec 'ls -l'"
+        ));
+    }
 }

@@ -160,6 +160,16 @@ impl Teller<'_> {
             let last = near.iter().rposition(|it| it.has(word)).unwrap_or(0);
             found.push((at, *connection, &near[..near.len().min(last + 2)]));
         }
+        // Steps of calls tell the same with more detail.
+        let told = |host: u8| {
+            let calls = self
+                .facts
+                .iter()
+                .filter(|(_, it)| it.node.as_deref() == self.node(host))
+                .flat_map(|(_, it)| &it.fields.calls);
+            calls.filter(|it| it.peer.is_some() && !it.serves).count() > 0
+        };
+        found.retain(|(_, (hosts, _), _)| !told(hosts[0]));
         found.sort_by_key(|(at, ..)| *at);
         // Reads that return the value again and again are told once.
         let mut seen = BTreeSet::new();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use squall_checkers::run::{Window, leader_at, reigns, windows};
 use squall_cluster::internal::CUT_WITHIN_PAGE;
+use squall_facts::activity::Location;
 use squall_facts::notes::{FailpointHit, ProgramExit};
 use squall_facts::story::{Event, Rank, SizeBefore, Unflushed};
 use squall_history::{History, Note, Op, Outcome};
@@ -108,16 +109,18 @@ impl Teller<'_> {
     }
 
     /// Where the thread of a failpoint's hit was.
-    fn backtrace(&self, hit: &Note) -> Option<Vec<String>> {
+    fn backtrace(&self, hit: &Note) -> Option<Vec<Location>> {
         let FailpointHit { fired_nanos: Some(fired), before, after, .. } = FailpointHit::read(&hit.data)
         else {
             return None;
         };
-        // A send is made by the same functions of a library whatever it is for.
-        before.or(after).filter(|call| !call.starts_with("send "))?;
+        let is_send = before.or(after)?.starts_with("send ");
         let own = self.witnessed.held.iter().filter(|it| self.node(it.host) == hit.node.as_deref());
         let held = own.min_by_key(|it| self.since_origin(it.at).abs_diff(fired))?;
-        (self.since_origin(held.at).abs_diff(fired) < SAME_MOMENT).then(|| held.functions.clone())
+        // Without files, a send shows only the same functions of a library whatever it is for.
+        let is_telling = !is_send || held.stack.iter().any(|it| it.line.is_some());
+        (is_telling && self.since_origin(held.at).abs_diff(fired) < SAME_MOMENT)
+            .then(|| self.code.locations(&held.stack))
     }
 
     /// The files that nodes have made shorter after a restart, as they do to repair them.

@@ -1,6 +1,9 @@
 //! Explains a failure of a deterministic provider by experiment: shrinks it, takes each remaining fault away, and tells
 //! what happened in the smallest run.
 
+mod calls;
+mod code;
+mod episodes;
 mod exchanges;
 mod export;
 mod faults;
@@ -8,7 +11,10 @@ pub(crate) mod needs;
 mod operations;
 mod quotes;
 mod tell;
+mod trails;
+mod twin;
 mod waits;
+mod weaker;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -26,7 +32,7 @@ use squall_facts::notes::Property;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
 use squall_reports::text::shorten;
-use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
+use squall_simulated::internal::{TRAFFIC_FILE, Traffic, take_activity};
 
 use crate::SearchObserver;
 use crate::experiment::{Failure, FailureId, Lab, Plans, Runner, Trial, deadline, shown, with_only};
@@ -217,7 +223,7 @@ impl Inquiry<'_> {
         }
         let result = lab.keep(plan, dir.clone()).await?;
         // What nodes say to each other does not stay in the store.
-        let traffic = Traffic::of(&dir);
+        let (traffic, activity) = (Traffic::of(&dir), take_activity(&dir));
         std::fs::remove_file(dir.join(TRAFFIC_FILE)).ok();
         let symptom =
             shown(&dir, &result).into_iter().find(|it| lab.wanted.signatures.first() == Some(&it.signature));
@@ -253,13 +259,26 @@ impl Inquiry<'_> {
             .filter(|at| *at <= time_of(history, anomaly))
             .take(TIMES_MAX)
             .map(|at| at / 1_000_000 * 1_000_000);
+        let needed =
+            tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
+        let needed = Vec::from_iter(needed.map(|(window, _)| *window));
+        let trails = activity.map(|it| trails::Trails::of(it, &kept));
+        let weaker = if needed.is_empty() { None } else { weaker::find(lab, failure).await? };
+        let twin = if trails.is_some() { twin::find(lab, failure, &needed, since).await? } else { None };
+        let material = tell::Material {
+            history: &kept,
+            traffic: traffic.as_ref(),
+            trails: trails.as_ref(),
+            twin: twin.as_ref(),
+            code: &code::Code::of(Path::new(&plan.target.name)),
+            losses_matter: weaker.is_none(),
+        };
         let rising = match self.is_thorough && lab.simulates() {
             true => needs::rising(lab, failure, times.collect()).await?,
             false => Vec::new(),
         };
-        let needed =
-            tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
-        let needed: BTreeSet<String> = needed.flat_map(|(window, _)| needs::kinds(history, window)).collect();
+        let needed: BTreeSet<String> =
+            needed.iter().flat_map(|window| needs::kinds(history, window)).collect();
         let effective = all.iter().filter(|it| it.effective() != Some(false)).count().max(tested.len());
         let version = version(&result.target_version);
         let file = if is_beside { self.file.file_name().map(Path::new) } else { None };
@@ -272,11 +291,15 @@ impl Inquiry<'_> {
                 &experiments,
                 (effective, all.len() - effective),
                 (found_events.saturating_sub(events), unit),
-            ),
+            ) + &weaker.as_ref().map(|it| format!(" It also fails with {it}.")).unwrap_or_default(),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
             same_cause_as: None,
             experiments,
-            steps: tell::steps(&dir, (&kept, traffic.as_ref()), anomaly, &lab.siblings),
+            steps: tell::steps(&dir, material, anomaly, &lab.siblings),
+            twin: twin.map(|it| it.description),
+            weaker,
+            hint: tell::hint(trails.as_ref())
+                .filter(|_| lab.simulates() && Path::new(&plan.target.name).is_file()),
             rising,
             run: ".".to_owned(),
             campaign: "run.yaml".to_owned(),
@@ -302,7 +325,7 @@ impl Inquiry<'_> {
     }
 }
 
-/// The numbers in what a target says about its version, each after the name of its role if there are several.
+/// The numbers in what a target says about its version, each after the name of its role if it has one.
 fn version(said: &str) -> String {
     let of_role = |part: &str| {
         let is_number = |word: &&str| word.starts_with(|c: char| c.is_ascii_digit()) && word.contains('.');
@@ -310,18 +333,18 @@ fn version(said: &str) -> String {
             .split([' ', '=', '/', ',', '(', ')'])
             .map(|it| it.trim_start_matches('v'))
             .find(is_number)?;
-        let role = part.split_once(": ").map(|(role, _)| role).filter(|_| said.contains("; "));
+        let role = part.split_once(": ").map(|(role, _)| role).filter(|role| !role.contains(' '));
         Some(role.map_or_else(|| number.to_owned(), |role| format!("{role} {number}")))
     };
     let all = Vec::from_iter(said.split("; ").filter_map(of_role));
-    if said.contains("; ") && !all.is_empty() { format!("({})", all.join(", ")) } else { all.concat() }
+    if all.len() > 1 || all.concat().contains(' ') { format!("({})", all.join(", ")) } else { all.concat() }
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn a_version_is_told_without_its_build() {
-        let said = ["3.4.23", "unknown", "a: Redis server v=7.0.15 sha=0:0; b: nginx/1.22.1"];
-        assert_eq!(said.map(super::version), ["3.4.23", "", "(a 7.0.15, b 1.22.1)"]);
+        let said = ["3.4.23", "unknown", "a: Redis server v=7.0.15 sha=0:0; b: nginx/1.22.1", "db: v=7.0"];
+        assert_eq!(said.map(super::version), ["3.4.23", "", "(a 7.0.15, b 1.22.1)", "(db 7.0)"]);
     }
 }

@@ -14,7 +14,7 @@ use crate::run::logs::template;
 /// The number of an anomaly's operations that are told.
 const TOLD: usize = 5;
 /// The same if they are alike.
-const ALIKE: usize = 3;
+const ALIKE: usize = 2;
 /// The number of them whose requests are quoted.
 const QUOTED: usize = 4;
 /// The characters of a long answer that are told before and after the place that matters.
@@ -42,9 +42,16 @@ fn decisive<'a>(history: &'a History, anomaly: &Anomaly) -> Vec<Op<'a>> {
     let count = all.iter().filter(|it| named.contains(it)).count();
     all[..count].reverse();
     let mut all = Vec::from_iter(all.into_iter().map(|index| history.op(index as usize)));
-    // A property lists the operations that have the same fate.
+    // A property lists the operations that have the same fate, and the first are nearest to its cause.
     if anomaly.signature.starts_with("properties/") && all.iter().all(|op| op.f == all[0].f) {
-        all.truncate(ALIKE);
+        all = Vec::from_iter(
+            anomaly
+                .operations
+                .iter()
+                .filter(|it| (**it as usize) < history.len())
+                .take(ALIKE)
+                .map(|it| history.op(*it as usize)),
+        );
     }
     all
 }
@@ -174,9 +181,21 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
     let with =
         |op, writes| accesses(op).into_iter().filter(move |it| it.writes == writes).map(move |it| (op, it));
     let written = ops.iter().filter(|op| op.outcome == Outcome::Ok).flat_map(|op| with(op, true));
+    // A value that was overwritten before the read is not missing.
+    let is_replaced = |writer: &Op<'_>, reader: &Op<'_>, seen: &Access<'_>| {
+        let between = history
+            .ops()
+            .filter(|op| op.outcome == Outcome::Ok && writer.end < op.start && op.end < reader.start);
+        writer.f != "add"
+            && seen.value.as_list().is_none()
+            && between.flat_map(|op| accesses(&op)).any(|it| it.writes && it.key == seen.key)
+    };
     let (writer, stored, reader, seen) = written.rev().find_map(|(writer, stored)| {
         let misses = |(reader, seen): &(&Op<'_>, Access<'_>)| {
-            reader.start > writer.end && seen.key == stored.key && !seen.has(stored.value)
+            reader.start > writer.end
+                && seen.key == stored.key
+                && !seen.has(stored.value)
+                && !is_replaced(writer, reader, seen)
         };
         let (reader, seen) = ops.iter().flat_map(|op| with(op, false)).find(misses)?;
         Some((writer, stored, reader, seen))
@@ -266,6 +285,7 @@ impl Teller<'_> {
                 &event,
             );
         }
+        self.episodes(&ops);
         ops.sort_by_key(|op| op.index);
         self.exchanges(&ops);
         self.refusals(&ops);

@@ -10,7 +10,7 @@ use squall_facts::story::{Event, Rank};
 use squall_reports::internal::Story;
 
 use super::tell::Teller;
-use crate::run::logs::{Line, lines, readable};
+use crate::run::logs::{Line, lines, readable, template};
 use crate::run::siblings::Siblings;
 
 /// A kind of line sets failing runs apart if its share among them exceeds that among passing ones by this much.
@@ -85,6 +85,13 @@ impl Teller<'_> {
         all.retain(|_| inner.next() != Some(true));
         all.iter_mut()
             .for_each(|line| (line.at, line.text) = (self.since_origin(line.at), readable(&line.text)));
+        // What the twin says too is no step, nor is what a step of calls has quoted.
+        let calls = self.facts.iter().flat_map(|(_, step)| &step.fields.calls);
+        let quoted = BTreeSet::from_iter(calls.map(|it| template(&it.text)));
+        all.retain(|it| {
+            self.twin.is_none_or(|twin| !twin.routine_lines.contains(&it.template))
+                && !quoted.contains(&template(&it.text))
+        });
         let mut counts: BTreeMap<u64, usize> = BTreeMap::new();
         all.iter().for_each(|line| *counts.entry(line.template).or_default() += 1);
         // What a node has said word for word at its first start is no news.

@@ -5,14 +5,18 @@ use std::path::Path;
 
 use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
+use squall_facts::activity::Verb;
 use squall_facts::details::Circumstances;
 use squall_facts::notes::{Fact, ProgramExit};
 use squall_facts::story::{Event, Rank};
 use squall_history::{History, Note};
 use squall_reports::internal::{Step, StepKind, Story};
 use squall_reports::text::shorten;
-use squall_simulated::internal::{Traffic, Witnessed};
+use squall_simulated::internal::{Blocked, Traffic, Witnessed};
 
+use super::code::Code;
+use super::trails::Trails;
+use super::twin::Twin;
 use crate::run::logs::readable;
 use crate::run::siblings::{Siblings, of_wait, still_blocked};
 use crate::run::signature::last_words;
@@ -29,6 +33,9 @@ pub(super) struct Teller<'a> {
     pub history: &'a History,
     pub witnessed: &'a Witnessed,
     pub traffic: Option<&'a Traffic>,
+    pub trails: Option<&'a Trails>,
+    pub twin: Option<&'a Twin>,
+    pub code: &'a Code,
     /// When the anomaly's first operation begins.
     pub since: u64,
     /// When the anomaly shows.
@@ -38,17 +45,39 @@ pub(super) struct Teller<'a> {
     pub facts: Vec<(Rank, Step)>,
 }
 
+/// What is known of a run besides its folder.
+pub(super) struct Material<'a> {
+    pub history: &'a History,
+    pub traffic: Option<&'a Traffic>,
+    pub trails: Option<&'a Trails>,
+    pub twin: Option<&'a Twin>,
+    pub code: &'a Code,
+    /// False if the failure also comes without a loss of power.
+    pub losses_matter: bool,
+}
+
 /// The steps that lead to an anomaly of the run in `dir`.
 pub(super) fn steps(
     dir: &Path,
-    (history, traffic): (&History, Option<&Traffic>),
+    Material { history, traffic, trails, twin, code, losses_matter }: Material<'_>,
     anomaly: &Anomaly,
     siblings: &Siblings,
 ) -> Vec<Step> {
-    let (witnessed, until) = (&Witnessed::of(dir).unwrap_or_default(), time_of(history, anomaly));
+    let (witnessed, until) = (&mut Witnessed::of(dir).unwrap_or_default(), time_of(history, anomaly));
+    witnessed.losses.retain(|_| losses_matter);
     let since = start_of(history, anomaly);
-    let mut teller =
-        Teller { history, witnessed, traffic, since, until, has_told_loss: false, facts: Vec::new() };
+    let mut teller = Teller {
+        history,
+        witnessed,
+        traffic,
+        trails,
+        twin,
+        code,
+        since,
+        until,
+        has_told_loss: false,
+        facts: Vec::new(),
+    };
     teller.faults();
     teller.losses();
     teller.cuts();
@@ -63,7 +92,7 @@ pub(super) fn steps(
     let log_end = log_end.and_then(|log| log.lines().next_back().map(readable));
     teller.quotes(dir, siblings, anomaly, words.as_deref().or(log_end.as_deref()));
     let mut facts = teller.facts;
-    facts.sort_by_key(|(rank, _)| *rank);
+    facts.sort_by_key(|(rank, step)| (!step.fields.decisive, *rank));
     let mut steps: Vec<Step> = facts.into_iter().take(Story::STEPS_MAX - 1).map(|(_, step)| step).collect();
     // A power loss comes before what it does to a disk, although it is noted afterwards.
     let faults = Vec::from_iter(steps.iter().filter(|it| it.kind == StepKind::Fault).map(|it| it.at_nanos));
@@ -86,9 +115,31 @@ pub(super) fn steps(
     let place = steps.partition_point(|step| step.at_nanos <= until);
     steps.insert(
         place,
-        Step { at_nanos: until, node, kind: StepKind::Anomaly, text: shorten(&text, EXPLANATION) },
+        Step {
+            at_nanos: until,
+            node,
+            kind: StepKind::Anomaly,
+            text: shorten(&text, EXPLANATION),
+            fields: Default::default(),
+        },
     );
+    for Step { fields, .. } in &mut steps {
+        fields.source = fields.locations.iter().take(2).filter_map(|it| code.excerpt(it)).collect();
+    }
     steps
+}
+
+/// Why the steps can name no line, if that is so.
+pub(super) fn hint(trails: Option<&Trails>) -> Option<String> {
+    let Some(Trails { activity, .. }) = trails else {
+        return Some("The run is too long to follow its calls; shrink it further with `squall explain --again --time-limit 10min`.".into());
+    };
+    let of_nodes = activity.actions.iter().filter(|it| it.host != super::trails::CLIENTS);
+    of_nodes.flat_map(|it| &activity.stacks[it.stack]).all(|it| it.line.is_none()).then(|| {
+        "No lines are named, because the programs have no debug information that squall reads. Build them with `-g` (Cargo: `debug = 1`; Go: no \
+         `-ldflags=-w`), and do not strip them."
+            .into()
+    })
 }
 
 impl Teller<'_> {
@@ -152,6 +203,17 @@ impl Teller<'_> {
         }
     }
 
+    /// Whether a thread has fallen idle before its process got any request, as after a restart.
+    fn is_fresh(&self, wait: &Blocked) -> bool {
+        self.trails.is_some_and(|trails| {
+            let before =
+                trails.activity.actions.iter().take_while(|it| it.at <= self.since_origin(wait.since));
+            before
+                .filter(|it| it.process == wait.process)
+                .all(|it| it.verb != Verb::Receive || it.amount == 0)
+        })
+    }
+
     /// Calls that never return, and do in passing runs.
     fn blocked(&mut self, siblings: &Siblings) {
         let (witnessed, mut told) = (self.witnessed, BTreeSet::new());
@@ -160,11 +222,17 @@ impl Teller<'_> {
         // A thread that falls idle late in the run has nothing to do with the faults.
         let healed = windows(self.history).iter().map(|it| it.to()).max().unwrap_or(0).min(self.until);
         waits.retain(|it| self.since_origin(it.since) <= healed.midpoint(self.since_origin(it.until)));
+        // One that has been idle since before the trouble is so in passing runs too, which may be too short to show it.
+        waits.retain(|it| {
+            it.peer.is_some() || self.since_origin(it.since) >= self.trouble_begins() && !self.is_fresh(it)
+        });
         // Threads that wait for work from one that is stuck on a connection are only a consequence.
         let has_peer = waits.iter().any(|it| it.peer.is_some());
         waits.retain(|it| it.peer.is_some() == has_peer);
-        waits.sort_by_key(|it| it.since);
-        for wait in waits.into_iter().filter(|it| told.insert((it.host, of_wait(it)))).take(2) {
+        // So are those that wait for their next connection.
+        waits.retain(|it| !["accept", "epoll"].iter().any(|call| it.call.starts_with(call)));
+        waits.sort_by_key(|it| (it.stack.is_empty(), it.since));
+        for wait in waits.into_iter().filter(|it| told.insert((it.host, of_wait(it), &it.stack))).take(2) {
             let (node, since) = (self.host(wait.host), self.since_origin(wait.since));
             let blocked = Event::Blocked {
                 program: wait.program.clone(),
@@ -172,6 +240,7 @@ impl Teller<'_> {
                 peer: wait.peer.map(|(host, port)| (self.host(host), port)),
                 waited: wait.until - wait.since,
                 passing_runs: siblings.passing.runs,
+                backtrace: self.code.locations(&wait.stack),
             };
             self.add(Rank::Evidence, since, Some(node), &blocked);
         }

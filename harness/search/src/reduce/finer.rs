@@ -16,7 +16,7 @@ pub(super) const GRAIN: Duration = Duration::from_millis(100);
 /// The lowest rate, in operations per second.
 const RATE_MIN: f64 = 5.0;
 
-pub(super) fn unbranched(plan: &RunPlan) -> RunPlan {
+pub(crate) fn unbranched(plan: &RunPlan) -> RunPlan {
     let (mut plan, mut options) = (plan.clone(), plan.simulation());
     options.branches.clear();
     plan.set_simulation(&options);

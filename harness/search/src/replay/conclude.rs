@@ -14,7 +14,8 @@ use squall_simulated::Summary;
 use super::branches::Brancher;
 use super::compare::Comparison;
 use super::fix::{self, Conclusion, Search};
-use super::{RUNS, Replay, study};
+use super::{RUNS, Replay, stronger, study};
+use crate::experiment::Plans;
 use crate::run::stored::history;
 
 /// The time for nearby runs, unless the user gives one.
@@ -115,6 +116,19 @@ impl Replay<'_> {
             let (tried, command) = (counted(runs.into(), "nearby run"), self.keep(plan).await?);
             let text = format!("still fails: the same anomaly within {tried}\nto reproduce: {command}");
             return Ok((Conclusion::StillFails, text));
+        }
+        let (changes, plans): (Vec<_>, Vec<_>) =
+            stronger::variants(&self.stored, self.registry).into_iter().unzip();
+        if search.shows_gone() && !plans.is_empty() {
+            self.observer.replay_note("no nearby run fails; trying longer and later faults");
+            brancher.lab.allow_until(None);
+            if let Some((place, failure)) = brancher.lab.first(&plans, Plans::Different).await? {
+                let (change, command) = (&changes[place], self.keep(&failure.plan).await?);
+                let text = format!(
+                    "still fails: no nearby run does, but one with {change} has the same anomaly\nto reproduce: {command}"
+                );
+                return Ok((Conclusion::StillFails, text));
+            }
         }
         let other = match &search.other {
             _ if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Fail) => {

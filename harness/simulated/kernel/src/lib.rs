@@ -14,6 +14,8 @@
 #[cfg(test)]
 extern crate std;
 
+#[doc(hidden)]
+pub mod activity;
 pub mod address;
 mod alarms;
 #[doc(hidden)]

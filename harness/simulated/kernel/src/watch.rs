@@ -1,5 +1,6 @@
 //! Lets the harness look at a running simulation without changing it: at a virtual time, or after certain system calls.
 
+use crate::activity::Interruption;
 use crate::file::Kind;
 use crate::{Call, Kernel, NEVER, State, numbers as nr};
 
@@ -16,13 +17,16 @@ pub struct Watch {
     pub nodes: u64,
     /// Whether files that are opened for reading are reported.
     pub opens: bool,
-    /// Whether the nodes' writes to real files, and hits of failpoints, are reported.
+    /// Whether the programs' activity, and hits of failpoints, are reported.
     pub writes: bool,
     /// Whether the first call at each site is reported.
     #[doc(hidden)]
     pub sites: bool,
     /// Set by the harness while it looks, so that the interrupted thread does not get a new time slice.
     pub looking: bool,
+    /// The shim reports it, and the harness clears it.
+    #[doc(hidden)]
+    pub interruption: Interruption,
     /// The latest reported call and its result. The harness takes it.
     reported: (Call, i64),
     pending: bool,
@@ -36,6 +40,7 @@ impl Watch {
         writes: false,
         sites: false,
         looking: false,
+        interruption: Interruption::NONE,
         reported: (Call { number: 0, args: [0; 6] }, 0),
         pending: false,
     };
@@ -59,7 +64,7 @@ impl Kernel {
     /// Whether the harness wants to see this call, which is about to return.
     pub(crate) fn is_reported(&mut self, call: &Call, result: i64) -> bool {
         let is_witnessed =
-            || self.has_written(call, result) || self.held_at_failpoint(call, result).is_some();
+            || self.is_activity(call, result) || self.held_at_failpoint(call, result).is_some();
         let is_due = self.watch.writes && is_witnessed()
             || self.watch.sites && self.new_site().is_some()
             || self.traffic.is_filling();

@@ -1,13 +1,16 @@
 //! What an ELF file says about its functions: their names, and the layouts of their frames.
 
+use std::cell::OnceCell;
 use std::fs::File;
 
 use elf::endian::LittleEndian;
 use elf::{ElfStream, abi};
 use gimli::{BaseAddresses, CfaRule, EhFrame, EhFrameHdr, RegisterRule, UnwindContext, UnwindSection as _};
+use squall_facts::activity::Location;
 use squall_kernel::arch::StackFrame;
 
-use super::go;
+use super::dwarf::Dwarf;
+use super::{Exports, go};
 use crate::arch::UNWINDING;
 
 /// A function's first address, the one after its last, and its name as the file has it.
@@ -24,11 +27,13 @@ pub(super) struct Binary {
     /// The same of `.eh_frame_hdr`, without which each lookup reads all frames.
     index: (u64, Vec<u8>),
     is_go: bool,
+    file: File,
+    dwarf: OnceCell<Option<Dwarf>>,
 }
 
 impl Binary {
     pub fn read(file: File) -> Option<Binary> {
-        let mut elf = ElfStream::<LittleEndian, File>::open_stream(file).ok()?;
+        let mut elf = ElfStream::<LittleEndian, _>::open_stream(&file).ok()?;
         let loaded = elf.segments().iter().filter(|it| it.p_type == abi::PT_LOAD);
         let segments = loaded.map(|it| [it.p_offset, it.p_filesz, it.p_vaddr]).collect();
         let mut section = |name| {
@@ -46,11 +51,42 @@ impl Binary {
             }));
         }
         functions.sort_by_key(|(from, ..)| *from);
-        Some(Binary { segments, functions, frames, index, is_go: table.is_some() })
+        Some(Binary {
+            segments,
+            functions,
+            frames,
+            index,
+            is_go: table.is_some(),
+            file,
+            dwarf: OnceCell::new(),
+        })
+    }
+
+    /// The exported variables, if the file is loaded `bias` bytes above its addresses.
+    pub fn exports(&self, bias: u64) -> Option<Exports> {
+        let mut elf = ElfStream::<LittleEndian, _>::open_stream(&self.file).ok()?;
+        let (symbols, names) = elf.dynamic_symbol_table().ok()??;
+        let variables = symbols.iter().filter(|it| it.st_symtype() == abi::STT_OBJECT && !it.is_undefined());
+        variables
+            .map(|it| Some((names.get(it.st_name as usize).ok()?.to_owned(), it.st_value.checked_add(bias)?)))
+            .collect()
+    }
+
+    /// The functions that have this address, the innermost first. Without debug information there is at most one.
+    pub fn locations(&self, at: u64) -> Vec<Location> {
+        let exact = self.dwarf.get_or_init(|| Dwarf::read(&self.file)).as_ref().map(|it| it.locations(at));
+        let named =
+            || Vec::from_iter(self.function(at).map(|function| Location { function, ..Location::default() }));
+        exact.filter(|all| !all.is_empty()).unwrap_or_else(named)
     }
 
     pub fn is_go(&self) -> bool {
         self.is_go
+    }
+
+    /// The address that the file's tables have for its first byte.
+    pub fn base(&self) -> Option<u64> {
+        self.segments.first().and_then(|[offset, _, address]| address.checked_sub(*offset))
     }
 
     /// The address that the file's tables have for this offset in it.
@@ -62,7 +98,7 @@ impl Binary {
     pub fn function(&self, at: u64) -> Option<String> {
         let before = &self.functions[..self.functions.partition_point(|(from, ..)| *from <= at)];
         let (.., name) = before.last().filter(|(_, to, _)| at < *to)?;
-        Some(format!("{:#}", rustc_demangle::demangle(name)))
+        Some(addr2line::demangle_auto(name.into(), None).into_owned())
     }
 
     /// The frame of the function that has called the one at `at`. `word` reads the process's memory.

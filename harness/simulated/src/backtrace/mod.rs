@@ -1,79 +1,189 @@
-//! Names the functions that a waiting thread is in, from outside its process.
+//! Finds out where in its code a thread is, from outside its process. Looking changes nothing.
 //!
-//! Frames are found with the tables in `.eh_frame`, and with frame pointers where there are none, as in Go.
+//! Native frames are found with the tables in `.eh_frame`, and with frame pointers where there are none, as in Go and JavaScript.
 
 mod binary;
+mod dwarf;
 mod go;
+mod jvm;
+mod mappings;
+mod memory;
+mod python;
+mod v8;
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::os::unix::fs::MetadataExt as _;
 
+use squall_facts::activity::Location;
 use squall_kernel::arch::StackFrame;
-use squall_kernel::{Process, Stack};
+use squall_kernel::{Process, Shared, Stack};
 
 use crate::arch::patched_sites;
 use crate::stall::saved_frame;
 use binary::Binary;
+use mappings::Mapping;
+pub(crate) use memory::Memory;
 
-/// The most frames that are followed, and the number of functions that are named.
-const DEPTH_MAX: usize = 64;
+/// The most frames that are followed, and the number of functions that name a site.
+const DEPTH_MAX: usize = 128;
 const NAMED: usize = 3;
 /// How names begin in the runtimes of Rust, Go and C++. They say how a call is made, and not why.
-const RUNTIMES: &str = "std:: core:: alloc:: tokio:: mio:: __rust runtime. runtime/ internal/ syscall. os. io. bufio. net. \
-                        golang.org/x/ _ZNSt _ZSt __libc _IO_ __GI_ _start";
+const RUNTIMES: &str = "std:: core:: alloc:: tokio:: mio:: __rust runtime. runtime/ internal/ syscall. os. io. bufio. net. net/ \
+                        fmt. log. log/ sync. sync/ time. crypto/ encoding/ database/sql. strings. bytes. strconv. context. \
+                        golang.org/x/ __libc _IO_ __GI_ _start";
+/// How the paths of their sources begin.
+const RUNTIME_SOURCES: [&str; 4] = ["/usr/include/", "/usr/lib/gcc/", "/rustc/", "/usr/local/go/src/"];
 
-/// Executable memory that maps a file.
-struct Mapping {
-    addresses: std::ops::Range<u64>,
-    offset: u64,
-    /// The file's path and inode.
-    file: (String, u64),
+/// The addresses of variables by their names.
+type Exports = BTreeMap<String, u64>;
+
+#[derive(Debug)]
+enum Runtime {
+    Python(python::Python),
+    V8(v8::V8),
+    Jvm(jvm::Jvm),
+}
+
+/// What is known of a running program.
+#[derive(Debug, Default)]
+struct Program {
+    mappings: Vec<Mapping>,
+    runtime: Option<Runtime>,
+    is_interpreter: bool,
+    /// By the addresses of instructions.
+    locations: BTreeMap<u64, Vec<Location>>,
 }
 
 /// The binaries that were read so far. `None` for a file that is none.
 #[derive(Debug, Default)]
-pub(crate) struct Symbols(BTreeMap<(String, u64), Option<Binary>>);
+struct Binaries(BTreeMap<(String, u64), Option<Binary>>);
+
+#[derive(Debug, Default)]
+pub(crate) struct Symbols {
+    binaries: Binaries,
+    /// By the ids of simulated processes.
+    programs: BTreeMap<u32, Program>,
+}
 
 impl Symbols {
-    /// The innermost functions of the thread with this stack that have names and belong to no runtime.
+    /// The innermost native functions of the thread with this stack that have names and belong to no runtime.
     pub fn functions(&mut self, process: &Process, stack: &Stack) -> Vec<String> {
-        let Ok(memory) = File::open(format!("/proc/{}/mem", process.real)) else { return Vec::new() };
-        let word = |at: u64| read(&memory, at).map(u64::from_le_bytes);
-        let (mappings, mut frame) = (mappings(process.real), saved_frame(stack).innermost());
-        let mapping = |at: u64| mappings.iter().find(|it| it.addresses.contains(&at));
-        let mut sites = [frame.pc].into_iter().chain(patched_sites(frame.pc, &word));
-        frame.pc = sites.find(|at| mapping(*at).is_some()).unwrap_or(frame.pc);
-        let mut names = Vec::new();
-        for _ in 0..DEPTH_MAX {
-            // A return address may be the first of the next function.
-            let Some(mapping) = mapping(frame.pc.wrapping_sub(1)) else { break };
-            let Some(binary) = self.binary(&mapping.file) else { break };
-            let Some(at) = binary.address(frame.pc - 1 - mapping.addresses.start + mapping.offset) else {
-                break;
-            };
-            names.extend(binary.function(at).filter(|name| !is_of_a_runtime(name)));
-            names.dedup();
-            let by_pointer = || {
-                let (fp, pc) = (word(frame.fp)?, word(frame.fp.checked_add(8)?)?);
-                Some(StackFrame { pc, sp: frame.fp + 16, fp, link: None }).filter(|_| binary.is_go())
-            };
-            match binary.caller(at, frame, &word).or_else(by_pointer) {
-                // A function whose return address is in a register may have no frame.
-                Some(caller) if (caller.sp > frame.sp || frame.link.is_some()) && names.len() < NAMED => {
-                    frame = caller
-                }
-                _ => break,
-            }
-        }
+        let program = Program { mappings: mappings::executable(process.real), ..Program::default() };
+        let frames =
+            self.binaries.unwind(&program, &Memory::of(process.real), saved_frame(stack).innermost());
+        let names = frames
+            .iter()
+            .filter_map(|it| self.binaries.code(&program, it.pc).and_then(|(of, at)| of.function(at)));
+        let mut names = Vec::from_iter(names.filter(|name| !is_of_a_runtime(name)));
+        names.dedup();
+        names.truncate(NAMED);
         names
     }
 
+    /// The process has become another program.
+    pub fn forget(&mut self, process: &Process) {
+        self.programs.remove(&process.id);
+    }
+
+    /// The frames of a thread outside of its language's runtime, the innermost first. `from` is needed unless it is in a system call.
+    pub fn stack(&mut self, state: &Shared, thread: usize, from: Option<StackFrame>) -> Vec<Location> {
+        let from = from.unwrap_or_else(|| saved_frame(&state.stacks[thread]).innermost());
+        let (thread, binaries) = (&state.kernel.threads[thread], &mut self.binaries);
+        let process = &state.kernel.processes[usize::from(thread.process)];
+        let (memory, program) = (&Memory::of(process.real), self.programs.entry(process.id).or_default());
+        let mut frames = Vec::new();
+        if !matches!(program.runtime, Some(Runtime::Python(_))) {
+            frames = binaries.unwind(program, memory, from);
+            if frames.iter().any(|it| program.mapping(it.pc).is_none())
+                && program.refresh(process, binaries, memory)
+            {
+                frames = binaries.unwind(program, memory, from);
+            }
+        }
+        match &mut program.runtime {
+            Some(Runtime::Python(python)) => python.stack(memory, thread.fs),
+            Some(Runtime::V8(v8)) => {
+                frames.dedup_by_key(|it| it.fp);
+                frames.iter().filter_map(|it| v8.location(memory, it.fp)).collect()
+            }
+            Some(Runtime::Jvm(jvm)) => frames.last().map(|it| jvm.stack(memory, *it)).unwrap_or_default(),
+            None if program.is_interpreter => Vec::new(),
+            None => frames.iter().flat_map(|it| program.native(binaries, it.pc)).collect(),
+        }
+    }
+}
+
+impl Program {
+    /// A return address may be the first of the next function, so the one before it counts.
+    fn mapping(&self, pc: u64) -> Option<&Mapping> {
+        self.mappings.iter().find(|it| it.addresses.contains(&pc.wrapping_sub(1)))
+    }
+
+    /// Reads the mappings again. Returns whether they have changed.
+    fn refresh(&mut self, process: &Process, binaries: &mut Binaries, memory: &Memory) -> bool {
+        let old = std::mem::replace(&mut self.mappings, mappings::executable(process.real));
+        if old.iter().map(|it| &it.addresses).eq(self.mappings.iter().map(|it| &it.addresses)) {
+            return false;
+        }
+        let runtime = |Mapping { file, base, .. }: &Mapping| {
+            let binary = binaries.get(file)?;
+            let exports = &binary.exports(base.checked_sub(binary.base()?)?)?;
+            (python::Python::of(exports, &file.0, memory).map(Runtime::Python))
+                .or_else(|| v8::V8::of(exports, memory).map(Runtime::V8))
+                .or_else(|| jvm::Jvm::of(exports, memory).map(Runtime::Jvm))
+        };
+        self.runtime = self.runtime.take().or_else(|| self.mappings.iter().find_map(runtime));
+        (self.is_interpreter, self.locations) = (is_interpreter(process), BTreeMap::new());
+        true
+    }
+
+    fn native(&mut self, binaries: &mut Binaries, pc: u64) -> Vec<Location> {
+        if !self.locations.contains_key(&pc) {
+            let mut all = binaries.code(self, pc).map(|(of, at)| of.locations(at)).unwrap_or_default();
+            all.retain(|it| {
+                !is_of_a_runtime(&it.function)
+                    && !RUNTIME_SOURCES.iter().any(|path| it.file.starts_with(path))
+            });
+            self.locations.insert(pc, all);
+        }
+        self.locations[&pc].clone()
+    }
+}
+
+impl Binaries {
     /// A path can lead to another file here than for the process, whose names would be wrong.
-    fn binary(&mut self, key @ (path, inode): &(String, u64)) -> Option<&Binary> {
+    fn get(&mut self, key @ (path, inode): &(String, u64)) -> Option<&Binary> {
         let is_mapped = |file: &File| file.metadata().is_ok_and(|it| it.ino() == *inode);
         let read = || Binary::read(File::open(path).ok().filter(is_mapped)?);
         self.0.entry(key.clone()).or_insert_with(read).as_ref()
+    }
+
+    /// The file with the instruction before `pc`, and its address there.
+    fn code(&mut self, program: &Program, pc: u64) -> Option<(&Binary, u64)> {
+        let mapping = program.mapping(pc)?;
+        let binary = self.get(&mapping.file)?;
+        Some((binary, binary.address(pc - 1 - mapping.addresses.start + mapping.offset)?))
+    }
+
+    /// This frame and those of its callers.
+    fn unwind(&mut self, program: &Program, memory: &Memory, mut first: StackFrame) -> Vec<StackFrame> {
+        let word = |at: u64| memory.word(at);
+        let mut sites = [first.pc].into_iter().chain(patched_sites(first.pc, &word));
+        first.pc = sites.find(|at| program.mapping(*at).is_some_and(|it| it.file.1 != 0)).unwrap_or(first.pc);
+        let caller = |frame: &StackFrame| {
+            let code = self.code(program, frame.pc);
+            let has_pointers =
+                code.is_some_and(|(of, _)| of.is_go()) || matches!(program.runtime, Some(Runtime::V8(_)));
+            let by_pointer = || {
+                let (fp, pc) = (word(frame.fp).filter(|_| has_pointers)?, word(frame.fp + 8)?);
+                Some(StackFrame { pc, sp: frame.fp + 16, fp, link: None })
+            };
+            let caller = code.and_then(|(of, at)| of.caller(at, *frame, &word)).or_else(by_pointer)?;
+            // A function whose return address is in a register may have no frame.
+            (caller.pc != 0 && (caller.sp > frame.sp || frame.link.is_some())).then_some(caller)
+        };
+        std::iter::successors(Some(first), caller).take(DEPTH_MAX).collect()
     }
 }
 
@@ -83,26 +193,6 @@ pub(crate) fn is_interpreter(process: &Process) -> bool {
     let name = program.file_name().unwrap_or_default().to_string_lossy();
     let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
     ["python", "node", "nodejs", "java", "ruby", "perl", "php", "beam.smp"].contains(&name)
-}
-
-fn read<const N: usize>(memory: &File, at: u64) -> Option<[u8; N]> {
-    let mut bytes = [0; N];
-    memory.read_exact_at(&mut bytes, at).ok().map(|()| bytes)
-}
-
-fn mappings(process: u32) -> Vec<Mapping> {
-    let number = |text: &str| u64::from_str_radix(text, 16).ok();
-    let mapping = |line: &str| {
-        let [range, access, offset, _, inode, path] = Vec::from_iter(line.splitn(6, ' '))[..] else {
-            return None;
-        };
-        let ((from, to), file) =
-            (range.split_once('-')?, (path.trim_start().to_owned(), inode.parse().ok()?));
-        let mapping = Mapping { addresses: number(from)?..number(to)?, offset: number(offset)?, file };
-        (access.contains('x') && mapping.file.1 != 0).then_some(mapping)
-    };
-    let maps = std::fs::read_to_string(format!("/proc/{process}/maps")).unwrap_or_default();
-    maps.lines().filter_map(mapping).collect()
 }
 
 fn is_of_a_runtime(name: &str) -> bool {

@@ -4,6 +4,7 @@
 //! whole, or on one change reaching the disk before another (Pillai et al., 2014). So each change is torn, lost alone, and kept
 //! alone. It is lost at the last moment at which that is possible, when the program has built most on it.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use squall_cluster::Random;
@@ -123,7 +124,19 @@ impl Pattern {
             [] => "nothing".to_owned(),
             [one] => event(one),
             [one, other] => format!("{} and {}", event(one), event(other)),
-            [first, .., last] => format!("{} changes, from {} to {}", all.len(), event(first), event(last)),
+            [first, between @ .., last] => {
+                let name = |at: &usize| &tape.events[*at].name;
+                let others = between.iter().map(name).filter(|it| ![name(first), name(last)].contains(it));
+                let others = Vec::from_iter(
+                    BTreeSet::from_iter(others).into_iter().take(2 * FILES_MAX).map(|it| quoted(it)),
+                );
+                let also = if others.is_empty() {
+                    String::new()
+                } else {
+                    format!(", also of {}", others.join(", "))
+                };
+                format!("{} changes, from {} to {}{also}", all.len(), event(first), event(last))
+            }
         };
         let lost = |is: &dyn Fn(usize) -> bool| {
             listed(&Vec::from_iter(unflushed().into_iter().filter(|at| is(*at))))

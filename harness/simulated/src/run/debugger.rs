@@ -60,6 +60,8 @@ fn script(kernel: &Kernel, pid: u32) -> io::Result<String> {
     let mut script = format!(
         "# The simulation uses these signals to intercept system calls and instructions.\n\
          handle SIGSYS SIGSEGV nostop noprint pass\n\
+         # The fault `threads` single-steps with this one.\n\
+         handle SIGTRAP nostop noprint pass\n\
          tbreak *{back:#x}\n\
          continue\n"
     );

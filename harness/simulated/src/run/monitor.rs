@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use squall_kernel::activity::Reason;
 use squall_kernel::address::HARNESS;
 use squall_kernel::{Ask, BEGIN, Call, Kernel, Shared, Watch};
 
@@ -88,6 +89,7 @@ pub(crate) struct Monitor {
     sequel: Option<Arc<DeferredPlan>>,
     trace_level: TraceLevel,
     tap: Option<Tap>,
+    activity: Option<crate::activity::Recorder>,
     symbols: Symbols,
     pub namer: Option<Namer>,
     pub visitor: Visitor,
@@ -114,6 +116,7 @@ impl Monitor {
             amendment: controls.amendment,
             trace_level: controls.trace_level,
             tap: (controls.trace_level == TraceLevel::Everything).then(Tap::default),
+            activity: (controls.trace_level == TraceLevel::Everything).then(Default::default),
             symbols: Symbols::default(),
             namer: controls.namer,
             visitor: Visitor::new(controls.visit, origin),
@@ -205,6 +208,7 @@ impl Monitor {
             tap.collect(kernel);
             tap.keep(&self.dir)?;
         }
+        self.activity.take().map_or(Ok(()), |it| it.keep(&self.dir))?;
         match self.trace_level {
             TraceLevel::Nothing => Ok(()),
             _ => self.past.witness.keep(kernel, losses, &self.dir),
@@ -213,7 +217,9 @@ impl Monitor {
 
     /// Called before the first instruction, and after the harness has answered `ask`.
     pub fn look(&mut self, state: &mut Shared, ask: Ask, stop: &dyn Fn() -> bool) -> Result<(), Failed> {
-        let next_survey = (self.trace_level != TraceLevel::Nothing).then(|| self.past.witness.survey(state));
+        let symbols = self.activity.is_some().then_some(&mut self.symbols);
+        let next_survey =
+            (self.trace_level != TraceLevel::Nothing).then(|| self.past.witness.survey(state, symbols));
         let kernel = &mut state.kernel;
         kernel.watch.looking = ask == Ask::Records;
         self.tap.iter_mut().for_each(|tap| tap.collect(kernel));
@@ -223,6 +229,7 @@ impl Monitor {
         if let Some(held) = held.filter(|_| self.trace_level == TraceLevel::Everything) {
             self.past.witness.held(state, held, &mut self.symbols);
         }
+        self.record_activity(state, ask, reported);
         if let Some(namer) = self.namer.as_mut().filter(|_| reported.is_some() && ask == Ask::Records) {
             namer.look(state, &mut self.symbols);
         }
@@ -245,12 +252,24 @@ impl Monitor {
         kernel.watch.writes = self.trace_level == TraceLevel::Everything;
         kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes);
         kernel.watch.sites = self.namer.is_some();
-        kernel.watch.opens = self.inputs.is_some();
+        kernel.watch.opens = self.inputs.is_some() && !self.visitor.has_command();
         Ok(())
     }
 
+    fn record_activity(&mut self, state: &mut Shared, ask: Ask, reported: Option<(Call, i64)>) {
+        let interruption = state.kernel.watch.interruption;
+        state.kernel.watch.interruption.reason = Reason::Nothing;
+        let Some(activity) = &mut self.activity else { return };
+        match (ask, reported) {
+            (Ask::Exec, _) => self.symbols.forget(&state.kernel.processes[state.kernel.process()]),
+            (Ask::Records, Some(call)) => activity.returned(state, &call, &self.dir, &mut self.symbols),
+            (Ask::Records, None) => activity.interrupted(state, interruption, &mut self.symbols),
+            _ => {}
+        }
+    }
+
     fn record_programs(&mut self, kernel: &Kernel, ask: Ask) {
-        let Some(inputs) = &mut self.inputs else { return };
+        let Some(inputs) = self.inputs.as_mut().filter(|_| !self.visitor.has_command()) else { return };
         inputs.is_exposed = kernel.cpuid.exposed;
         // The answer to `Start` is the id of the new process.
         let process = match ask {
@@ -275,7 +294,9 @@ impl Monitor {
         stop: &dyn Fn() -> bool,
     ) -> io::Result<bool> {
         let process = &kernel.processes[kernel.process()];
-        if let Some(inputs) = self.inputs.as_mut().filter(|_| Watch::loads(call, result)) {
+        if let Some(inputs) =
+            self.inputs.as_mut().filter(|_| Watch::loads(call, result) && !self.visitor.has_command())
+        {
             inputs.opened(process.real, result);
         }
         if self.trace_level == TraceLevel::Everything && kernel.has_written(call, result) {

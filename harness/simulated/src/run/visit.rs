@@ -97,6 +97,11 @@ impl Visitor {
         self.process = Some(process);
     }
 
+    /// Whether its command runs. What that reads is no input of the run.
+    pub fn has_command(&self) -> bool {
+        self.process.is_some()
+    }
+
     /// The result, if the visit is over.
     pub fn end(&self, kernel: &Kernel) -> Option<Visited> {
         match self.process.map(|place| &kernel.processes[place]) {

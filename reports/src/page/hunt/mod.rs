@@ -193,7 +193,11 @@ fn details(report: &HuntReport, finding: &Finding, number: u32, folder: &str) ->
     let list = |items: Vec<String>| inert(&items.join(", "));
     let commands = commands(finding, folder);
     html! { section id=(format!("finding-{number}")) {
-        h2 { (number) ". " code { (inert(&finding.signature)) } " " (status(report, finding)) }
+        @let signature = html! { code { (inert(&finding.signature)) } };
+        @match &finding.story {
+            Some(story) => { h2 { (number) ". " (prose(&story.title, false)) " " (status(report, finding)) } p.soft { "Signature: " (signature) } },
+            None => h2 { (number) ". " (signature) " " (status(report, finding)) },
+        }
         @if let Some(cause) = cause_number(report, finding) {
             p { "The faults of " a href=(format!("#finding-{cause}")) { "finding " (cause) } " give this symptom too, and both need the same kinds of fault." }
         }

@@ -15,6 +15,8 @@ pub const GOROUTINE: usize = 28;
 /// The stack pointer among the general registers.
 #[cfg_attr(not(target_arch = "aarch64"), expect(dead_code))]
 pub(crate) const STACK_POINTER: usize = 31;
+/// The number of the frame pointer.
+pub const FRAME_POINTER: usize = 29;
 
 /// The processor's name in `uname`.
 pub const MACHINE: &str = "aarch64";
@@ -132,6 +134,11 @@ impl Frame {
     /// Where unwinding begins.
     pub fn innermost(&self) -> StackFrame {
         StackFrame { pc: self.pc, sp: self.sp, fp: self.x[29], link: Some(self.x[30]) }
+    }
+
+    /// The register [`GOROUTINE`].
+    pub fn goroutine(&self) -> u64 {
+        self.x[GOROUTINE]
     }
 }
 

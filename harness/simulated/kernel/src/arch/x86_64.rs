@@ -12,6 +12,8 @@ pub const GOROUTINE: usize = 14;
 /// The stack pointer among the general registers.
 #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code))]
 pub(crate) const STACK_POINTER: usize = 4;
+/// The number of the frame pointer.
+pub const FRAME_POINTER: usize = 5;
 
 /// The processor's name in `uname`.
 pub const MACHINE: &str = "x86_64";
@@ -115,6 +117,11 @@ impl Frame {
     /// The lowest address that a frame record can have, and the frame pointer.
     pub fn callers(&self) -> [u64; 2] {
         [self.sp, self.rbp]
+    }
+
+    /// The register [`GOROUTINE`].
+    pub fn goroutine(&self) -> u64 {
+        self.r14
     }
 
     /// Where unwinding begins.

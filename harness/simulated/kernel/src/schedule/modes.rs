@@ -157,6 +157,7 @@ impl Kernel {
         schedule.stalls += 1;
         schedule.stalled_nanos = schedule.stalled_nanos.saturating_add(length);
         self.stall(self.current as usize, self.now.saturating_add(length), holder(node));
+        self.note_interruption(crate::activity::Reason::Stall, length);
     }
 
     /// The thread that runs when the scheduler has drawn `drawn`: under priorities, the first ready one of its node.

@@ -196,6 +196,7 @@ impl Kernel {
         self.scheduler.nodes[node].preemptions += 1;
         // A race shows only if another thread gets to the same memory meanwhile, so the likeliest places get long stalls.
         self.stall_at_random(node, if odds == Some(STORE_ODDS[0]) { 1 } else { STALL_OCTAVES });
+        self.note_registers(at);
         Stepped::Preempt
     }
 }

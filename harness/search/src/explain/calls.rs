@@ -1,0 +1,149 @@
+//! Turns recorded actions into the calls of a story, and compares those of two runs.
+
+use std::collections::BTreeSet;
+
+use squall_facts::activity::{Action, Verb};
+use squall_facts::story::{Call, Remark};
+use squall_reports::text::shorten;
+
+use super::exchanges::gist;
+use super::tell::Teller;
+use super::trails::{Trail, Trails};
+use crate::run::logs::{mix, readable, template};
+
+/// The characters of a call's data, and of a line of a log.
+const CHARS: [usize; 2] = [80, 160];
+/// A message that waits so many nanoseconds for its reader is late.
+const LATE: u64 = 3_000_000;
+/// The most operations that a stall names.
+const MEANWHILE: usize = 3;
+
+impl Trails {
+    pub fn action(&self, index: usize) -> &Action {
+        &self.activity.actions[index]
+    }
+
+    /// What an action has in common with those that do the same with other values, on any node.
+    pub fn kind(&self, index: usize) -> u64 {
+        let Action { verb, socket, file, amount, text, error, stack, .. } = self.action(index);
+        let said = match verb {
+            Verb::Log => template(text),
+            Verb::Send | Verb::Receive => match text.split([' ', '{', '[']).next().unwrap_or_default() {
+                first if first.starts_with("HTTP/") => {
+                    mix(0, text.split(' ').nth(1).unwrap_or_default().as_bytes())
+                }
+                first if first.starts_with('*') => template(gist(text).split(' ').next().unwrap_or_default()),
+                first => template(first),
+            },
+            _ => 0,
+        };
+        // The lines of JavaScript are exact only until it is compiled.
+        let frames = self.activity.stacks[*stack]
+            .iter()
+            .map(|it| (&it.function, it.line.filter(|_| !it.file.ends_with("js"))));
+        let port = socket.map(|it| (it.serves(), it.ports[0].min(it.ports[1])));
+        mix(
+            said,
+            format!("{:?}", (verb, port, template(file), *amount == 0, error, Vec::from_iter(frames)))
+                .as_bytes(),
+        )
+    }
+
+    /// The operations on which other tasks of its process work during a stall.
+    pub fn meanwhile(&self, index: usize) -> BTreeSet<u32> {
+        let stall = self.action(index);
+        let during =
+            (index..self.trails.len()).take_while(|it| self.action(*it).at <= stall.at + stall.amount);
+        let others = during
+            .filter(|it| self.action(*it).process == stall.process && self.trails[*it] != self.trails[index]);
+        others.filter_map(|it| self.operation(it)).collect()
+    }
+
+    pub fn operation(&self, index: usize) -> Option<u32> {
+        if let Trail::Operation(number) = self.trails[index] { Some(number) } else { None }
+    }
+
+    pub fn remark(&self, index: usize) -> Option<Remark> {
+        let action = self.action(index);
+        if action.verb == Verb::Stall {
+            return Some(Remark::Meanwhile(self.meanwhile(index).into_iter().take(MEANWHILE).collect()));
+        }
+        let socket = action.socket.filter(|_| action.amount > 0)?;
+        let sends = |trail| {
+            self.along(trail)
+                .take_while(|it| *it < index)
+                .map(|it| self.action(it))
+                .filter(|it| it.verb == Verb::Send)
+        };
+        if action.verb == Verb::Receive {
+            let sender = *self.senders.get(&index).filter(|it| {
+                self.trails[**it] != self.trails[index] && self.action(**it).text == action.text
+            })?;
+            let request = sends(self.trails[sender])
+                .filter(|it| it.socket == Some(socket) && !it.text.is_empty())
+                .last()?;
+            return Some(Remark::ReplyTo(shorten(&gist(&request.text), CHARS[0])));
+        }
+        // Calls in a row are one action, so the reader's may have begun a moment earlier.
+        let later =
+            &self.activity.actions[self.activity.actions.partition_point(|it| it.at + LATE < action.at)..];
+        let reads =
+            |end| later.iter().any(|it| it.socket == Some(end) && it.verb == Verb::Receive && it.amount > 0);
+        let is_same = |it: &&Action| {
+            it.socket.is_some_and(|it| it.hosts == socket.hosts)
+                && !it.text.is_empty()
+                && gist(&it.text) == gist(&action.text)
+        };
+        if let Some(first) = sends(self.trails[index]).find(is_same).filter(|_| !socket.serves()) {
+            let changed = action.text.split("  ").filter(|line| first.text.split("  ").all(|it| it != *line));
+            return Some(Remark::Repeats(
+                changed.filter_map(|it| Some(it.split_once(':')?.0.to_owned())).collect(),
+            ));
+        } else if !reads(socket.other_end()) {
+            return Some(Remark::NeverRead);
+        }
+        let reader = self
+            .senders
+            .range(index..)
+            .find(|(_, sender)| **sender == index)
+            .map(|(it, _)| self.action(*it).at);
+        let late = reader.filter(|at| *at > action.at + LATE).map(Remark::ReadAt);
+        late.or(
+            (!socket.serves() && !action.text.is_empty() && !reads(socket)).then_some(Remark::NeverAnswered)
+        )
+    }
+}
+
+impl Teller<'_> {
+    /// An action of this run or of its twin, without a remark.
+    pub(super) fn call(&self, of: &Trails, index: usize) -> Call {
+        let Action { at, verb, socket, file, amount, text, error, stack, .. } = of.action(index).clone();
+        // The sender's text also names prepared statements.
+        let sent = of
+            .senders
+            .get(&index)
+            .map(|it| of.action(*it))
+            .filter(|it| it.amount == amount && it.text.ends_with(&text));
+        let text = match verb {
+            Verb::Send | Verb::Receive => shorten(&gist(sent.map_or(&text, |it| &it.text)), CHARS[0]),
+            Verb::Write => shorten(&Vec::from_iter(text.split_whitespace()).join(" "), CHARS[0]),
+            Verb::Log => shorten(&readable(&text), CHARS[1]),
+            _ => text,
+        };
+        let (peer, serves) = (socket.map(|it| self.host(it.hosts[1])), socket.is_some_and(|it| it.serves()));
+        let locations = self.code.locations(&of.activity.stacks[stack]);
+        Call {
+            at_nanos: at,
+            verb,
+            peer,
+            serves,
+            file,
+            amount,
+            text,
+            error,
+            locations,
+            only_here: false,
+            remark: None,
+        }
+    }
+}

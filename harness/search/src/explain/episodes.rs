@@ -1,0 +1,298 @@
+//! The steps of a story that tell system calls: those for the anomaly's operations, and those that the passing twin lacks.
+//!
+//! An episode is what one process does for one trail in one go.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_facts::activity::{Action, Verb};
+use squall_facts::story::{Call, Event, Rank};
+use squall_history::Op;
+use squall_reports::internal::Step;
+
+use super::tell::{SAME_MOMENT, Teller};
+use super::trails::{CLIENTS, Trail, Trails};
+
+/// The most episodes of the anomaly's operations, of one of them, and of anything else.
+const OF_OPERATIONS: usize = 5;
+const OF_ONE: usize = 4;
+const OTHERS: usize = 3;
+/// The most calls of a step.
+pub(super) const CALLS: usize = 8;
+/// An episode ends with a pause of so many nanoseconds, unless it waits for a reply.
+const PAUSE: u64 = 100_000_000;
+
+/// How much a call says, the least first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Weight {
+    /// It is left out.
+    Nothing,
+    /// A request or an answer, as the operation's step has them.
+    Routine,
+    /// A call on a file or to another node.
+    Work,
+    /// The twin lacks it, but it only suffers the fault.
+    Symptom,
+    /// It changes a file that a fault harms.
+    AtRisk,
+    /// The twin lacks it.
+    Deviation,
+    /// A crash, or a stall between two operations of the anomaly.
+    Culprit,
+}
+
+/// The indexes of actions.
+type Episode = Vec<usize>;
+
+pub(super) struct Episodes<'a> {
+    pub trails: &'a Trails,
+    /// For each action.
+    pub kinds: Vec<u64>,
+    /// The kinds of the twin's actions.
+    usual: Option<BTreeSet<u64>>,
+    operations: BTreeSet<u32>,
+    /// The last actions before a fault has ended or held their process, and the writes to files that have lost data.
+    at_risk: BTreeSet<usize>,
+}
+
+fn changes_file(action: &Action) -> bool {
+    matches!(action.verb, Verb::Create | Verb::Write | Verb::Rename | Verb::Remove | Verb::Truncate)
+}
+
+impl Episodes<'_> {
+    fn is_only_here(&self, index: usize) -> bool {
+        self.trails.action(index).verb != Verb::Stall
+            && self.usual.as_ref().is_some_and(|it| !it.contains(&self.kinds[index]))
+    }
+
+    fn is_of_anomaly(&self, index: usize) -> bool {
+        self.trails.operation(index).is_some_and(|it| self.operations.contains(&it))
+    }
+
+    pub fn weight(&self, index: usize) -> Weight {
+        let action = self.trails.action(index);
+        let (serves, stack) =
+            (action.socket.is_some_and(|it| it.serves()), &self.trails.activity.stacks[action.stack]);
+        let is_opaque = action.text.is_empty() && stack.iter().all(|it| it.file.is_empty());
+        let is_new = self.is_only_here(index);
+        match action.verb {
+            _ if action.process == 0 => Weight::Nothing,
+            Verb::Crash => Weight::Culprit,
+            Verb::Stall => match self.trails.meanwhile(index) {
+                others if others.is_empty() || stack.is_empty() => Weight::Nothing,
+                others if self.is_of_anomaly(index) && !others.is_disjoint(&self.operations) => {
+                    Weight::Culprit
+                }
+                _ => Weight::Symptom,
+            },
+            Verb::Close | Verb::TimeOut | Verb::Receive if action.amount == 0 && (serves || !is_new) => {
+                Weight::Nothing
+            }
+            Verb::Exit if !is_new => Weight::Nothing,
+            Verb::Log if is_opaque => Weight::Nothing,
+            Verb::Send | Verb::Receive if is_opaque => Weight::Routine,
+            Verb::Send if is_new && action.error.is_none() && !serves => Weight::Deviation,
+            Verb::Send | Verb::Receive | Verb::Close | Verb::TimeOut | Verb::Connect | Verb::Log
+                if is_new =>
+            {
+                Weight::Symptom
+            }
+            _ if self.at_risk.contains(&index) => Weight::AtRisk,
+            Verb::Read | Verb::Open if is_new => Weight::Symptom,
+            _ if is_new => Weight::Deviation,
+            _ if serves || action.host == CLIENTS => Weight::Routine,
+            _ => Weight::Work,
+        }
+    }
+
+    /// All that begin until this time, in order.
+    fn all(&self, until: u64) -> Vec<Episode> {
+        let (mut all, mut current): (Vec<Episode>, _) = (Vec::new(), BTreeMap::new());
+        for (index, action) in self.trails.activity.actions.iter().enumerate() {
+            let key = (self.trails.trails[index], action.process);
+            let goes_on = |place: &&usize| {
+                let last = self.trails.action(all[**place][all[**place].len() - 1]);
+                let is_request = action.verb == Verb::Receive
+                    && action.amount > 0
+                    && action.socket.is_some_and(|it| it.serves());
+                let awaits = last.verb == Verb::Stall || last.socket.is_some_and(|it| !it.serves());
+                (!is_request || last.verb == Verb::Receive) && (action.at < last.at + PAUSE || awaits)
+            };
+            match current.get(&key).filter(goes_on) {
+                Some(place) => all[*place].push(index),
+                None if action.at <= until => {
+                    current.insert(key, all.len());
+                    all.push(vec![index]);
+                }
+                None => drop(current.remove(&key)),
+            }
+        }
+        all.iter_mut().for_each(|episode| episode.retain(|it| self.weight(*it) > Weight::Nothing));
+        all.retain(|it| !it.is_empty());
+        all
+    }
+
+    /// Its most telling call: the first of the heaviest that has a line.
+    fn key(&self, episode: &[usize]) -> (Weight, bool, Reverse<usize>) {
+        let has_line = |it: usize| {
+            self.trails.activity.stacks[self.trails.action(it).stack].iter().any(|it| it.line.is_some())
+        };
+        episode.iter().map(|it| (self.weight(*it), has_line(*it), Reverse(*it))).max().unwrap_or((
+            Weight::Nothing,
+            false,
+            Reverse(0),
+        ))
+    }
+
+    /// The episodes of these operations, without those that only repeat another operation's.
+    fn of_operations<'e>(&self, all: &'e [Episode], ops: &[Op<'_>]) -> Vec<&'e Episode> {
+        let (mut chosen, mut shapes) = (Vec::new(), BTreeMap::new());
+        for op in ops {
+            let mut own =
+                Vec::from_iter(all.iter().filter(|it| self.trails.operation(it[0]) == Some(op.index)));
+            own.retain(|episode| {
+                let ((weight, has_line, _), host) = (self.key(episode), self.trails.action(episode[0]).host);
+                let has_remark = || episode.iter().take(CALLS).any(|it| self.trails.remark(*it).is_some());
+                match host {
+                    CLIENTS => weight > Weight::Routine && episode.len() > 2 && has_remark(),
+                    _ => {
+                        weight > Weight::Routine
+                            || has_line
+                            || !self.trails.action(episode[0]).text.is_empty() && has_remark()
+                    }
+                }
+            });
+            own.sort_by_cached_key(|it| Reverse(self.key(it)));
+            own.retain(|episode| {
+                let host = self.trails.action(episode[0]).host;
+                let shape = BTreeSet::from_iter(episode.iter().map(|it| self.kinds[*it]));
+                let (first, first_host, count) = shapes.entry(shape).or_insert((*op, host, 0));
+                *count += 1;
+                let overlaps = first.start < op.end && op.start < first.end;
+                *count == 1
+                    || *count == 2 && if first.index == op.index { host == *first_host } else { overlaps }
+            });
+            chosen.extend(own.into_iter().take(OF_ONE));
+        }
+        chosen.sort_by_cached_key(|it| Reverse(self.key(it).0));
+        chosen.truncate(OF_OPERATIONS);
+        chosen
+    }
+
+    /// Episodes from this time on with an unusual kind of call that the `told` ones lack.
+    fn others<'e>(&self, all: &'e [Episode], told: &[&Episode], from: u64) -> Vec<&'e Episode> {
+        let told_actions = || told.iter().copied().flatten().map(|it| self.trails.action(*it));
+        let mut seen = BTreeSet::from_iter(told.iter().copied().flatten().map(|it| self.kinds[*it]));
+        let is_explained = told.iter().any(|it| self.key(it).0 >= Weight::Symptom);
+        let is_related = |action: &Action| {
+            told_actions().any(|it| {
+                !action.file.is_empty() && [&it.file, &it.text].contains(&&action.file)
+                    || it.socket.is_some() && it.socket == action.socket
+            })
+        };
+        let mut others = Vec::from_iter(
+            all.iter().filter(|it| !self.is_of_anomaly(it[0]) && self.trails.action(it[0]).host != CLIENTS),
+        );
+        others.retain(|it| {
+            self.trails.action(it[it.len() - 1]).at >= from || self.at_risk.contains(&it[it.len() - 1])
+        });
+        others.sort_by_cached_key(|it| Reverse(self.key(it)));
+        let is_news = |episode: &&Episode| {
+            let has_line = self.key(episode).1;
+            let is_worthy = |it: &&usize| match (self.weight(**it), self.trails.action(**it)) {
+                (Weight::Symptom, action) => has_line && (!is_explained || is_related(action)),
+                (Weight::Deviation, action) => {
+                    has_line || action.verb == Verb::Exit || changes_file(action) && is_related(action)
+                }
+                (weight, _) => weight > Weight::Symptom,
+            };
+            episode.iter().filter(is_worthy).filter(|it| seen.insert(self.kinds[**it])).count() > 0
+        };
+        others.into_iter().filter(is_news).take(OTHERS).collect()
+    }
+
+    /// At most [`CALLS`] of these actions: the heaviest, each kind twice at most, and both ends.
+    pub fn shortened(&self, episode: &[usize]) -> Episode {
+        let (mut kept, mut counts) = (episode.to_vec(), BTreeMap::new());
+        let has_culprit = self.key(episode).0 == Weight::Culprit;
+        kept.retain(|it| {
+            !has_culprit || self.trails.action(*it).verb != Verb::Stall || self.weight(*it) == Weight::Culprit
+        });
+        kept.retain(|it| *counts.entry(self.kinds[*it]).and_modify(|count| *count += 1).or_insert(1) <= 2);
+        let ends = [kept.first().copied(), kept.last().copied()];
+        kept.sort_by_cached_key(|it| Reverse((ends.contains(&Some(*it)), self.weight(*it))));
+        kept.truncate(CALLS);
+        kept.sort_unstable();
+        kept
+    }
+}
+
+impl Teller<'_> {
+    pub(super) fn episodes(&mut self, ops: &[Op<'_>]) {
+        let Some(trails) = self.trails else { return };
+        let kinds = |of: &Trails| Vec::from_iter((0..of.trails.len()).map(|it| of.kind(it)));
+        let episodes = Episodes {
+            trails,
+            kinds: kinds(trails),
+            usual: self.twin.map(|twin| kinds(&twin.trails).into_iter().collect()),
+            operations: ops.iter().map(|op| op.index).collect(),
+            at_risk: self.at_risk(trails, ops),
+        };
+        let all = episodes.all(self.until);
+        let mut told = episodes.of_operations(&all, ops);
+        told.extend(episodes.others(&all, &told, self.trouble_begins()));
+        let decisive =
+            told.iter().map(|it| episodes.key(it)).max().filter(|(weight, ..)| *weight > Weight::Work);
+        for episode in told {
+            let key @ (weight, _, Reverse(index)) = episodes.key(episode);
+            let (calls, first) = (self.calls(&episodes, episode), trails.action(episode[0]));
+            let (operation, more) = (trails.operation(index), (episode.len() - calls.len()) as u64);
+            let mut step =
+                Step::of(&Event::Calls { operation, calls, more }, first.at, Some(self.host(first.host)));
+            (step.fields.decisive, step.fields.locations) =
+                (Some(key) == decisive, self.call(trails, index).locations);
+            step.fields.call_at_nanos = (first.host != CLIENTS).then(|| last_return(trails, index));
+            self.facts.push((if weight > Weight::Work { Rank::Evidence } else { Rank::Reaction }, step));
+        }
+        let difference = ops.iter().find_map(|op| self.difference(&episodes, op));
+        self.facts.extend(difference.map(|step| (Rank::Reaction, step)));
+    }
+
+    pub(super) fn calls(&self, episodes: &Episodes<'_>, episode: &[usize]) -> Vec<Call> {
+        let call = |it| Call {
+            only_here: episodes.is_only_here(it),
+            remark: episodes.trails.remark(it),
+            ..self.call(episodes.trails, it)
+        };
+        episodes.shortened(episode).into_iter().map(call).collect()
+    }
+
+    fn at_risk(&self, trails: &Trails, ops: &[Op<'_>]) -> BTreeSet<usize> {
+        let actions = &trails.activity.actions;
+        let last_before = |(at, host): (u64, u8)| {
+            let at = self.since_origin(at);
+            actions.iter().rposition(|it| {
+                it.host == host && changes_file(it) && (it.at..it.at + SAME_MOMENT).contains(&at)
+            })
+        };
+        let is_lost = |it: &usize| {
+            let (action, losses) = (&actions[*it], self.witnessed.losses.iter());
+            let later = losses
+                .filter(|it| it.node == usize::from(action.host) && self.since_origin(it.at) >= action.at);
+            changes_file(action)
+                && later.flat_map(|it| &it.files).any(|it| [&action.file, &action.text].contains(&&it.name))
+        };
+        let lost = ops.iter().flat_map(|op| trails.along(Trail::Operation(op.index))).filter(is_lost);
+        self.witnessed.held.iter().map(|it| (it.at, it.host)).filter_map(last_before).chain(lost).collect()
+    }
+}
+
+/// When a debugger can stop an action's task: at its return, or for an interruption at that of the call before it.
+fn last_return(trails: &Trails, index: usize) -> u64 {
+    let own = trails.action(index);
+    let returns = |it: &&Action| {
+        (it.process, it.task) == (own.process, own.task)
+            && !matches!(it.verb, Verb::Stall | Verb::Exit | Verb::Crash)
+    };
+    trails.activity.actions[..=index].iter().rfind(returns).unwrap_or(own).at
+}

@@ -1,0 +1,127 @@
+//! The passing twin: a run with the same campaign and seed that lacks the anomaly, and where the two part.
+
+use std::collections::BTreeSet;
+
+use squall_campaign::internal::remove_tree;
+use squall_checkers::run::{Window, windows};
+use squall_facts::activity::Verb;
+use squall_facts::story::Event;
+use squall_history::{History, Op, Outcome};
+use squall_reports::internal::Step;
+use squall_reports::text::at;
+use squall_simulated::internal::{Witnessed, take_activity};
+
+use super::episodes::{CALLS, Episodes, Weight};
+use super::faults::event;
+use super::tell::Teller;
+use super::trails::{CLIENTS, Trail, Trails};
+use crate::experiment::{Failure, Lab, Plans, with_only};
+use crate::run::logs::lines;
+use crate::run::stored::{findings, history};
+use crate::run::times::origin;
+
+/// The number of other timings that are tried if no fault makes the difference.
+const BRANCHES: u64 = 4;
+
+pub(super) struct Twin {
+    /// How it differs, in words.
+    pub description: String,
+    pub history: History,
+    pub trails: Trails,
+    /// The kinds of lines that its nodes log once they are ready.
+    pub routine_lines: BTreeSet<u64>,
+}
+
+/// Leaves out the first of the `needed` faults, or else all, or else draws other timings from `since` on.
+pub(super) async fn find(
+    lab: &mut Lab<'_>,
+    failure: &Failure,
+    needed: &[Window<'_>],
+    since: u64,
+) -> anyhow::Result<Option<Twin>> {
+    let (all, mut candidates) = (windows(&failure.history), Vec::new());
+    if let Some(gone) = needed.first().filter(|_| needed.len() == 1) {
+        let others = all.iter().map(|it| it.begin.id).filter(|id| *id != gone.begin.id);
+        candidates
+            .push((format!("without {}", event(&failure.history, gone)), with_only(&failure.plan, others)));
+    }
+    if all.len() > candidates.len() {
+        candidates.push(("without faults".to_owned(), with_only(&failure.plan, [])));
+    }
+    let faultless = candidates.len();
+    candidates.extend((1..=BRANCHES).map(|it| {
+        (format!("with other timings from {}", at(since)), failure.branch(&failure.plan, since, it))
+    }));
+    for (nth, (how, plan)) in candidates.into_iter().enumerate() {
+        // Most branches fail too, and a trial through snapshots is cheaper than a recorded run.
+        let is_hopeless = nth >= faultless
+            && lab.together(vec![plan.clone()], Plans::Same).await?.iter().all(|it| it.failure.is_some());
+        if is_hopeless || lab.runner.stop.is_stopped() {
+            continue;
+        }
+        let dir = lab.scratch_folder();
+        let result = lab.keep(&plan, dir.clone()).await?;
+        let passes = findings(&result).is_empty() && result.hash.is_some();
+        let twin =
+            take_activity(&dir).filter(|_| passes).zip(history(&dir).ok()).map(|(activity, history)| {
+                let ready = origin(&history) + history.phase_start("warm-up").unwrap_or(0);
+                let lines = lines(&dir, &Witnessed::of(&dir).unwrap_or_default());
+                let routine_lines = lines.iter().filter(|it| it.at >= ready).map(|it| it.template).collect();
+                Twin {
+                    description: format!("the same run {how}"),
+                    trails: Trails::of(activity, &history),
+                    history,
+                    routine_lines,
+                }
+            });
+        remove_tree(&dir).ok();
+        if passes {
+            return Ok(twin);
+        }
+    }
+    Ok(None)
+}
+
+impl Teller<'_> {
+    /// What a node changes or asks for during this operation only in the twin.
+    pub(super) fn difference(&self, episodes: &Episodes<'_>, op: &Op<'_>) -> Option<Step> {
+        let (Twin { history, trails: there, .. }, here) = (self.twin?, episodes.trails);
+        let same = history
+            .ops()
+            .filter(|it| (it.f, it.key, it.input, it.outcome) == (op.f, op.key, op.input, Outcome::Ok));
+        let same = same.min_by_key(|it| it.start.abs_diff(op.start))?;
+        let during = (0..here.trails.len()).filter(|it| (op.start..=op.end).contains(&here.action(*it).at));
+        let done = BTreeSet::from_iter(during.map(|it| episodes.kinds[it]));
+        let own = Vec::from_iter(
+            here.along(Trail::Operation(op.index)).filter(|it| episodes.weight(*it) > Weight::Nothing),
+        );
+        let theirs = Vec::from_iter(
+            there.along(Trail::Operation(same.index)).filter(|it| there.action(*it).at <= same.end),
+        );
+        let is_missing = |it: &&usize| {
+            let action = there.action(**it);
+            let is_work = match action.verb {
+                Verb::Send => action.socket.is_some_and(|it| !it.serves()) && !action.text.is_empty(),
+                verb => matches!(verb, Verb::Write | Verb::Flush | Verb::Rename | Verb::Remove),
+            };
+            is_work
+                && action.host != CLIENTS
+                && !done.contains(&there.kind(**it))
+                && own.iter().any(|it| here.action(*it).host == action.host)
+        };
+        let host = there.action(*theirs.iter().find(is_missing)?).host;
+        let theirs = || theirs.iter().filter(|it| there.action(**it).host == host);
+        let calls =
+            Vec::from_iter(theirs().filter(is_missing).take(CALLS / 2).map(|it| self.call(there, *it)));
+        let own = Vec::from_iter(own.iter().copied().filter(|it| here.action(*it).host == host));
+        let locations = calls.first()?.locations.clone();
+        let mut step = Step::of(
+            &Event::OnlyInTwin { operation: op.index, calls },
+            here.action(*own.last()?).at.min(op.end),
+            Some(self.host(host)),
+        );
+        (step.fields.locations, step.fields.calls) = (locations, self.calls(episodes, &own));
+        step.fields.twin_calls = theirs().take(CALLS).map(|it| self.call(there, *it)).collect();
+        Some(step)
+    }
+}

@@ -1,0 +1,114 @@
+//! Decides which calls and interruptions the harness sees for the story of a run. No program can observe this.
+
+use crate::address::HARNESS;
+use crate::arch::{FRAME_POINTER, GOROUTINE, Registers, STACK_POINTER};
+use crate::file::Kind;
+use crate::{Call, Kernel, errno, numbers as nr};
+
+const SIGABRT: u64 = 6;
+
+/// Why a thread does not go on.
+#[repr(u8)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    /// It does go on.
+    Nothing,
+    /// The amount is a time.
+    Stall,
+    /// The amount is an exit code.
+    Exit,
+    /// The amount is a signal.
+    Crash,
+}
+
+/// Something that happens to the running thread, other than the return of a call.
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+pub struct Interruption {
+    /// What happens.
+    pub reason: Reason,
+    /// See [`Reason`].
+    pub amount: u64,
+    /// The next instruction, the pointers of stack, frame and goroutine, and the link register. All zero in a system call.
+    pub registers: [u64; 5],
+}
+
+impl Interruption {
+    pub(crate) const NONE: Interruption =
+        Interruption { reason: Reason::Nothing, amount: 0, registers: [0; 5] };
+}
+
+impl Kernel {
+    /// Notes an interruption, if the harness wants them.
+    #[doc(hidden)]
+    pub fn note_interruption(&mut self, reason: Reason, amount: u64) {
+        if self.watch.writes && self.mine().host != HARNESS {
+            self.watch.interruption = Interruption { reason, amount, registers: [0; 5] };
+        }
+    }
+
+    /// The interruption is between two system calls.
+    #[doc(hidden)]
+    pub fn note_registers(&mut self, at: &Registers<'_>) {
+        const LINK: usize = 30;
+        let [sp, fp, goroutine, link] = [STACK_POINTER, FRAME_POINTER, GOROUTINE, LINK]
+            .map(|it| at.general.get(it).copied().unwrap_or(0));
+        self.watch.interruption.registers = [at.pc, sp, fp, goroutine, link];
+    }
+
+    /// Notes a call that ends its process, and so never returns.
+    pub(crate) fn note_ending(&mut self, call: &Call) {
+        match (call.number, call.args) {
+            (nr::EXIT_GROUP, [code, ..]) => self.note_interruption(Reason::Exit, code & 0xff),
+            (nr::TGKILL, [_, _, SIGABRT, ..]) | (nr::TKILL, [_, SIGABRT, ..]) => {
+                self.note_interruption(Reason::Crash, SIGABRT)
+            }
+            _ => {}
+        }
+    }
+
+    /// The hosts and ports of the running process's TCP connection, its own first. The proxy's have none.
+    #[doc(hidden)]
+    pub fn ends_of(&self, descriptor: u64) -> Option<([u8; 2], [u16; 2])> {
+        let file = &self.files[self.file(descriptor)];
+        let is_own = file.kind == Kind::Stream && !file.is_unix() && !file.end.is_of_proxy;
+        let peer = is_own.then(|| self.addresses.host_of(file.remote.ip, file.host))??;
+        Some(([file.host, peer], [file.local.port, file.remote.port]))
+    }
+
+    /// Whether this call of the running thread may be worth telling.
+    #[doc(hidden)]
+    pub fn is_activity(&self, call: &Call, result: i64) -> bool {
+        let (descriptor, is_node) = (call.args[0], self.processes[self.process()].host != HARNESS);
+        let has_waited = self.threads[usize::from(self.current)].resumed;
+        match call.number {
+            _ if result == errno::EINTR || result == errno::EAGAIN && !has_waited => false,
+            nr::READ
+            | nr::READV
+            | nr::PREAD64
+            | nr::RECVFROM
+            | nr::RECVMSG
+            | nr::WRITE
+            | nr::WRITEV
+            | nr::PWRITE64
+            | nr::PWRITEV
+            | nr::SENDTO
+            | nr::SENDMSG => is_node && self.file(descriptor) == 0 || self.ends_of(descriptor).is_some(),
+            nr::POLL | nr::PPOLL => result == 0 && call.args[1] == 1 && has_waited,
+            nr::CONNECT => is_node && result < 0 && result != errno::EINPROGRESS,
+            nr::CLOSE
+            | nr::OPEN
+            | nr::OPENAT
+            | nr::FSYNC
+            | nr::FDATASYNC
+            | nr::FTRUNCATE
+            | nr::TRUNCATE
+            | nr::RENAME
+            | nr::RENAMEAT
+            | nr::RENAMEAT2
+            | nr::UNLINK
+            | nr::UNLINKAT => is_node,
+            _ => false,
+        }
+    }
+}

@@ -173,8 +173,10 @@ impl Story {
 
     /// What a reader must know about the steps.
     pub(crate) fn footnotes(&self) -> impl Iterator<Item = String> {
-        let is_compared =
-            |it: &Step| it.kind == StepKind::Twin || it.fields.calls.iter().any(|it| it.only_here);
+        let is_compared = |it: &Step| {
+            it.kind == StepKind::Twin
+                || it.kind == StepKind::Calls && it.fields.calls.iter().any(|it| it.only_here)
+        };
         let twin = self.twin.as_ref().filter(|_| self.steps.iter().any(is_compared));
         let twin = twin.map(|it| {
             format!("The passing twin is {it}. It has no call like those marked {}.", calls::ONLY_HERE)

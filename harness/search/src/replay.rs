@@ -171,8 +171,10 @@ pub async fn replay(
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<ReplaySummary> {
     let mut stored = Stored::read(run)?;
-    if options.nearby.is_some() || simulation::nearby(&stored.dir).is_some() {
-        stop_expecting(&mut stored);
+    // To verify the fix of an expected anomaly, as of an exported bug, it must count as a failure.
+    let was_expected = options.nearby.is_some() && expects_anomaly(&stored.result);
+    if was_expected {
+        (stored.plan.expect, stored.result.outcome) = (Default::default(), RunOutcome::Fail);
     }
     // A fix may add a file, so folders are first listed as they are now.
     set_listings(&mut stored.plan, Listings::new());
@@ -212,6 +214,7 @@ pub async fn replay(
         observer,
         runs,
         comparison: None,
+        was_expected,
         lists_as_stored: false,
         summary,
     };
@@ -231,13 +234,6 @@ pub async fn replay(
 
 fn expects_anomaly(run: &RunResult) -> bool {
     run.outcome == RunOutcome::Pass && !findings(run).is_empty()
-}
-
-/// Takes the expected anomaly of a run, such as that of an exported bug, for a failure whose fix is to be verified.
-fn stop_expecting(stored: &mut Stored) {
-    if expects_anomaly(&stored.result) {
-        (stored.plan.expect, stored.result.outcome) = (Default::default(), RunOutcome::Fail);
-    }
 }
 
 fn is_simulated_failure(stored: &Stored) -> bool {
@@ -306,6 +302,8 @@ struct Replay<'a> {
     runs: Reruns<'a>,
     /// How the latest repetition compares with the stored run.
     comparison: Option<Comparison>,
+    /// Whether the plan has lost its `expect`. The engine reads the plan, so its calls differ from the stored ones.
+    was_expected: bool,
     /// Whether the repetitions list folders as the stored run did, and not as they are now.
     lists_as_stored: bool,
     summary: ReplaySummary,
@@ -325,7 +323,7 @@ impl Replay<'_> {
             result = self.runs.once(plan) => result?,
             never = inspect::announce(&dir, self.observer), if stops => match never {},
         };
-        self.comparison = Comparison::of(&self.stored.dir, &dir);
+        self.comparison = Comparison::of(&self.stored.dir, &dir).filter(|_| !self.was_expected);
         if may_adapt
             && !stops
             && let Some(same) = self.list_as_stored(plan, &result).await?

@@ -41,6 +41,14 @@ impl Step {
         }
         Step { text: sentence(event, node.as_deref()), at_nanos, node, kind, fields }
     }
+
+    /// Adds to the step of an operation where its node has answered.
+    pub fn add_answer(&mut self, fields: StepFields) {
+        self.text += &optional(&fields.locations.first(), |_| {
+            format!(" It is answered in {}.", places(&fields.locations))
+        });
+        self.fields = fields;
+    }
 }
 
 /// The words for a value, or none.

@@ -10,7 +10,6 @@ use squall_reports::text::{counted, gist, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
 use super::conclude::report_to_github;
-use super::explain::print_story;
 use super::{Console, interruptible};
 use crate::args::{Format, HuntArgs, MoreHuntArgs, RunArgs};
 use crate::campaign::{Prefer, load_for, with_subject};
@@ -231,7 +230,6 @@ fn print_first(summary: &HuntSummary, status: &str) {
             }
             let examples = summary.findings.iter().filter(|f| f.run.as_ref() == Some(folder));
             for finding in examples {
-                finding.story.iter().for_each(|story| print_story(story, Path::new(folder)));
                 finding.real_kernel.iter().for_each(|opinion| say(&opinion.sentence()));
                 for signature in [&finding.signature].into_iter().chain(&finding.also) {
                     say(&format!("signature for `--known`: {signature}"));

@@ -52,8 +52,11 @@ impl Trails {
     /// The operations on which other tasks of its process work during a stall.
     pub fn meanwhile(&self, index: usize) -> BTreeSet<u32> {
         let stall = self.action(index);
-        let during =
-            (index..self.trails.len()).take_while(|it| self.action(*it).at <= stall.at + stall.amount);
+        // Go switches goroutines only at the end of a stall, so it lasts until the task is seen again.
+        let is_held = |it: &Action| {
+            (it.process, it.task) != (stall.process, stall.task) && it.at <= stall.at + stall.amount + LATE
+        };
+        let during = (index + 1..self.trails.len()).take_while(|it| is_held(self.action(*it)));
         let others = during
             .filter(|it| self.action(*it).process == stall.process && self.trails[*it] != self.trails[index]);
         others.filter_map(|it| self.operation(it)).collect()

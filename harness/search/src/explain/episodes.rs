@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use squall_facts::activity::{Action, Verb};
 use squall_facts::story::{Call, Event, Rank};
 use squall_history::Op;
-use squall_reports::internal::Step;
+use squall_reports::internal::{Step, StepFields, StepKind};
 
 use super::tell::{SAME_MOMENT, Teller};
 use super::trails::{CLIENTS, Trail, Trails};
@@ -208,7 +208,15 @@ impl Episodes<'_> {
             };
             episode.iter().filter(is_worthy).filter(|it| seen.insert(self.kinds[**it])).count() > 0
         };
-        others.into_iter().filter(is_news).take(OTHERS).collect()
+        // How a program ended last matters more than how it did before.
+        let last_end = others
+            .iter()
+            .copied()
+            .filter(|it| it.len() > 1 && self.trails.action(it[it.len() - 1]).verb == Verb::Exit)
+            .max();
+        let mut chosen = Vec::from_iter(others.into_iter().filter(is_news).take(OTHERS));
+        chosen.extend(last_end.filter(|it| !chosen.contains(it) && self.key(it).1));
+        chosen
     }
 
     /// At most [`CALLS`] of these actions: the heaviest, each kind twice at most, and both ends.
@@ -251,11 +259,31 @@ impl Teller<'_> {
                 Step::of(&Event::Calls { operation, calls, more }, first.at, Some(self.host(first.host)));
             (step.fields.decisive, step.fields.locations) =
                 (Some(key) == decisive, self.call(trails, index).locations);
-            step.fields.call_at_nanos = (first.host != CLIENTS).then(|| last_return(trails, index));
+            step.fields.call_at_nanos = (first.host != CLIENTS).then(|| stop_time(trails, index));
+            if self.join_operation(&step) {
+                continue;
+            }
             self.facts.push((if weight > Weight::Work { Rank::Evidence } else { Rank::Reaction }, step));
         }
         let difference = ops.iter().find_map(|op| self.difference(&episodes, op));
         self.facts.extend(difference.map(|step| (Rank::Reaction, step)));
+    }
+
+    /// Lets an operation's own step stand for one that has only its request and its answer, and says whether it does.
+    fn join_operation(&mut self, Step { fields, .. }: &Step) -> bool {
+        let client = Some(self.host(CLIENTS));
+        let is_plain = |it: &Call| it.peer == client && it.remark.is_none() && it.error.is_none();
+        let mut steps = self.facts.iter_mut().map(|(_, it)| it);
+        let own = steps.find(|it| it.kind == StepKind::Operation && it.fields.operation == fields.operation);
+        match (&fields.calls[..], own) {
+            ([request, answer], Some(own))
+                if is_plain(request) && is_plain(answer) && own.fields.calls.is_empty() =>
+            {
+                own.add_answer(StepFields { locations: answer.locations.clone(), ..fields.clone() });
+                true
+            }
+            _ => false,
+        }
     }
 
     pub(super) fn calls(&self, episodes: &Episodes<'_>, episode: &[usize]) -> Vec<Call> {
@@ -287,9 +315,12 @@ impl Teller<'_> {
     }
 }
 
-/// When a debugger can stop an action's task: at its return, or for an interruption at that of the call before it.
-fn last_return(trails: &Trails, index: usize) -> u64 {
+/// The time for `--stop-at`: a call's return, the microsecond after a stall, or the last return before the end of a process.
+fn stop_time(trails: &Trails, index: usize) -> u64 {
     let own = trails.action(index);
+    if own.verb == Verb::Stall {
+        return own.at + 1000;
+    }
     let returns = |it: &&Action| {
         (it.process, it.task) == (own.process, own.task)
             && !matches!(it.verb, Verb::Stall | Verb::Exit | Verb::Crash)

@@ -143,7 +143,8 @@ fn report(story: &Story, files: &Files, outcome: &str) -> String {
          programs installed, on Linux for {}:\n\n    squall run {CAMPAIGN}\n\nIt prints `INVALID (as expected)` if the failure \
          comes again. Another build of a program or library can change the timing; then try further seeds with \
          `--repeat 20`. The campaign is:\n\n{}\n`report.html` has every operation, `logs` the nodes' logs, and `inputs.json` the \
-         digests of all programs and libraries.\n",
+         digests of all programs and libraries. To verify a fix later, measure that run now with \
+         `squall replay store/latest --nearby 200`.\n",
         env!("CARGO_PKG_VERSION"),
         squall_simulated::internal::Machine::here(),
         block(campaign)

@@ -37,13 +37,22 @@ impl Teller<'_> {
     pub(super) fn quotes(&mut self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly, said: Option<&str>) {
         let room = (Story::STEPS_MAX - 1)
             .saturating_sub(self.facts.iter().filter(|(rank, _)| *rank <= Rank::Context).count());
+        // Once calls show a cause in the code, lines are only background, and those of that node are among its calls.
+        let located = self
+            .facts
+            .iter()
+            .map(|(_, it)| it)
+            .find(|it| it.fields.decisive && it.fields.locations.iter().any(|it| it.line.is_some()));
+        let (located, room) = located.map_or((None, room.clamp(STEPS.1, STEPS.0)), |it| (it.node.clone(), 1));
         let mut chosen: Vec<Quote> = Vec::new();
-        let worthy =
-            self.worth_quoting(dir, siblings, anomaly).into_iter().filter(|it| said != Some(&it.text));
+        let worthy = self
+            .worth_quoting(dir, siblings, anomaly)
+            .into_iter()
+            .filter(|it| said != Some(&it.text) && (it.is_special || located.as_ref() != Some(&it.node)));
         for (quote, order) in worthy.take(STEPS.0 * TOGETHER.0).zip(0..) {
             let place = chosen.partition_point(|it| it.place < quote.place);
             chosen.insert(place, Quote { order, ..quote });
-            if self.grouped(&chosen).len() > room.clamp(STEPS.1, STEPS.0) {
+            if self.grouped(&chosen).len() > room {
                 chosen.remove(place);
             }
         }

@@ -136,6 +136,7 @@ impl Follower<'_> {
             }
             (Verb::Send, true) if request.is_some() => of(within(HAND_OVER, own).or(request)),
             (Verb::Stall, _) => open(own),
+            (Verb::Exit | Verb::Crash, _) => open(own).or(of(within(10 * IDLE, own))),
             _ => (open(own).or_else(|| self.by_value(action)))
                 .or(open(within(HAND_OVER, neighbour)))
                 .or(of(within(IDLE, own))),

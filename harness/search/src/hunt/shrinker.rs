@@ -111,6 +111,9 @@ async fn shrink(
         let explained = at_most(inquiry.run(&mut lab, observer), 2 * limit, shared, &stop).await?;
         let Some(Explained { smallest, mut story }) = explained else { return Ok(Shrunk::default()) };
         if let Some(story) = &mut story {
+            if !shared.keep_going {
+                observer.explained(story, &stored.dir);
+            }
             lab.allow_until(Some(deadline(limit / 2)));
             story.same_cause_as = same_cause(&mut lab, (&stored.plan, story), (&shared.dir, earlier)).await?;
         }

@@ -40,8 +40,7 @@ pub(crate) async fn study(
     budget: &NearbyLimits,
     stop: &Stop,
 ) -> anyhow::Result<Option<Nearby>> {
-    let mut stored = Stored::read(run)?;
-    super::stop_expecting(&mut stored);
+    let stored = Stored::read(run)?;
     let Some(summary) = Summary::of(&stored.dir).filter(|_| !stored.findings().is_empty()) else {
         return Ok(None);
     };

@@ -42,7 +42,7 @@ impl Kernel {
     /// Notes an interruption, if the harness wants them.
     #[doc(hidden)]
     pub fn note_interruption(&mut self, reason: Reason, amount: u64) {
-        if self.watch.writes && self.mine().host != HARNESS {
+        if self.watch.interruptions && self.mine().host != HARNESS {
             self.watch.interruption = Interruption { reason, amount, registers: [0; 5] };
         }
     }

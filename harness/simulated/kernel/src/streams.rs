@@ -12,6 +12,9 @@ const HOSTS: usize = 256;
 #[repr(C)]
 #[derive(Debug)]
 pub(crate) struct Streams {
+    /// The first seeds of the run, and the number of all.
+    seeds: [u64; 32],
+    seeded: usize,
     threads: [Random; HOSTS],
     programs: [Random; HOSTS],
     disks: [Random; HOSTS],
@@ -23,6 +26,8 @@ pub(crate) struct Streams {
 
 impl Streams {
     pub const ZERO: Streams = Streams {
+        seeds: [0; 32],
+        seeded: 0,
         threads: [Random::new(0); HOSTS],
         programs: [Random::new(0); HOSTS],
         disks: [Random::new(0); HOSTS],
@@ -39,6 +44,14 @@ impl Streams {
         for stream in hosts.chain(links).chain(self.unbound.iter_mut().flatten()) {
             *stream = Random::new(seeds.draw());
         }
+        // With a seed that the run has had, programs would draw the same identifiers again, which they never do on Linux.
+        if self.seeds.iter().take(self.seeded).any(|it| *it == seed) {
+            self.programs.iter_mut().for_each(|it| *it = Random::new(it.draw() ^ self.seeded as u64));
+        }
+        if let Some(place) = self.seeds.get_mut(self.seeded) {
+            *place = seed;
+        }
+        self.seeded += 1;
     }
 
     /// For scheduling decisions that are made while a thread of `host` runs.
@@ -64,5 +77,18 @@ impl Streams {
             Some(Route { from, to, .. }) => &mut self.links[from][to],
             None => &mut self.loopback,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_branch_with_an_earlier_seed_repeats_no_random_numbers() {
+        let mut streams = super::Streams::ZERO;
+        let drawn = [1, 2, 1, 1].map(|seed| {
+            streams.seed(seed);
+            streams.programs(0).draw()
+        });
+        assert!((1..drawn.len()).all(|nth| !drawn[..nth].contains(&drawn[nth])), "{drawn:?}");
     }
 }

@@ -24,6 +24,11 @@ pub struct Watch {
     pub sites: bool,
     /// Set by the harness while it looks, so that the interrupted thread does not get a new time slice.
     pub looking: bool,
+    /// Whether interruptions are reported, and whether a debugger is attached, which would take the traps of single steps.
+    #[doc(hidden)]
+    pub interruptions: bool,
+    #[doc(hidden)]
+    pub debugged: bool,
     /// The shim reports it, and the harness clears it.
     #[doc(hidden)]
     pub interruption: Interruption,
@@ -40,6 +45,8 @@ impl Watch {
         writes: false,
         sites: false,
         looking: false,
+        interruptions: false,
+        debugged: false,
         interruption: Interruption::NONE,
         reported: (Call { number: 0, args: [0; 6] }, 0),
         pending: false,

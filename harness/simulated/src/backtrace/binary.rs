@@ -27,6 +27,8 @@ pub(super) struct Binary {
     /// The same of `.eh_frame_hdr`, without which each lookup reads all frames.
     index: (u64, Vec<u8>),
     is_go: bool,
+    /// The address of Go's list of goroutines.
+    pub goroutines: Option<u64>,
     file: File,
     dwarf: OnceCell<Option<Dwarf>>,
 }
@@ -43,7 +45,12 @@ impl Binary {
         let (frames, table) = (section(".eh_frame").unwrap_or_default(), section(".gopclntab"));
         let index = section(".eh_frame_hdr").unwrap_or_default();
         let mut functions = table.as_ref().and_then(|(_, table)| go::functions(table)).unwrap_or_default();
+        let mut goroutines = None;
         if let Ok(Some((symbols, names))) = elf.symbol_table() {
+            let is_list = |it: &elf::symbol::Symbol| {
+                names.get(it.st_name as usize).is_ok_and(|it| it == "runtime.allgs")
+            };
+            goroutines = table.as_ref().and_then(|_| symbols.iter().find(is_list)).map(|it| it.st_value);
             let code = symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && it.st_size > 0);
             functions.extend(code.filter_map(|it| {
                 let name = names.get(it.st_name as usize).ok()?.to_owned();
@@ -57,6 +64,7 @@ impl Binary {
             frames,
             index,
             is_go: table.is_some(),
+            goroutines,
             file,
             dwarf: OnceCell::new(),
         })

@@ -109,7 +109,14 @@ impl Symbols {
             }
             Some(Runtime::Jvm(jvm)) => frames.last().map(|it| jvm.stack(memory, *it)).unwrap_or_default(),
             None if program.is_interpreter => Vec::new(),
-            None => frames.iter().flat_map(|it| program.native(binaries, it.pc)).collect(),
+            None => {
+                let own = Vec::from_iter(frames.iter().flat_map(|it| program.native(binaries, it.pc)));
+                if own.is_empty() {
+                    program.http_caller(binaries, memory, &frames).unwrap_or(own)
+                } else {
+                    own
+                }
+            }
         }
     }
 }
@@ -138,6 +145,28 @@ impl Program {
         true
     }
 
+    /// If these frames send a request for Go's client of HTTP: those of its caller, provided that all its callers have the same.
+    fn http_caller(
+        &mut self,
+        binaries: &mut Binaries,
+        memory: &Memory,
+        frames: &[StackFrame],
+    ) -> Option<Vec<Location>> {
+        let pc = frames.first()?.pc;
+        let list = binaries
+            .code(self, pc)
+            .and_then(|(of, at)| of.goroutines?.checked_add((pc - 1).checked_sub(at)?))?;
+        let mut all = Vec::new();
+        for first in binaries.is_in(self, frames, go::HTTP_CLIENT[0]).then(|| go::waiting(memory, list))? {
+            let frames = binaries.unwind(self, memory, first);
+            if binaries.is_in(self, &frames, go::HTTP_CLIENT[1]) {
+                all.push(Vec::from_iter(frames.iter().flat_map(|it| self.native(binaries, it.pc))));
+            }
+        }
+        all.dedup();
+        all.pop().filter(|_| all.is_empty())
+    }
+
     fn native(&mut self, binaries: &mut Binaries, pc: u64) -> Vec<Location> {
         if !self.locations.contains_key(&pc) {
             let mut all = binaries.code(self, pc).map(|(of, at)| of.locations(at)).unwrap_or_default();
@@ -164,6 +193,12 @@ impl Binaries {
         let mapping = program.mapping(pc)?;
         let binary = self.get(&mapping.file)?;
         Some((binary, binary.address(pc - 1 - mapping.addresses.start + mapping.offset)?))
+    }
+
+    fn is_in(&mut self, program: &Program, frames: &[StackFrame], function: &str) -> bool {
+        frames.iter().any(|it| {
+            self.code(program, it.pc).and_then(|(of, at)| of.function(at)).is_some_and(|it| it == function)
+        })
     }
 
     /// This frame and those of its callers.
@@ -199,5 +234,6 @@ fn is_of_a_runtime(name: &str) -> bool {
     let name = name.trim_start_matches(['<', '&', '*']).trim_start_matches("mut ");
     // A Rust function that is generic over its type, such as `<F as core::future::Future>::poll`.
     let is_generic = name.split_once(" as ").is_some_and(|(of, _)| !of.contains("::"));
-    is_generic || RUNTIMES.split_whitespace().any(|runtime| name.starts_with(runtime))
+    let is_generated = name.contains(".gowrap") || name.contains(".deferwrap") || name.ends_with("-fm");
+    is_generic || is_generated || RUNTIMES.split_whitespace().any(|runtime| name.starts_with(runtime))
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use squall_kernel::Kernel;
+use squall_kernel::activity::{Interruption, Reason};
 use squall_kernel::arch::Frame;
 
 /// The commands for gdb, in the run's folder.
@@ -50,19 +51,36 @@ pub(super) fn wait(kernel: &Kernel, dir: &Path, call: String, stop: &dyn Fn() ->
     Ok(false)
 }
 
-/// Commands that take gdb out of the shim, to the instruction of the program that follows the system call.
+/// Whether a debugger is still attached to a real process.
+pub(super) fn is_attached(pid: u32) -> bool {
+    std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|it| !it.contains("TracerPid:\t0\n"))
+}
+
+/// Whether the running thread is being preempted between two instructions, in the microsecond before `at`. No time has passed
+/// since its last call, which is why that time itself cannot mean the preemption.
+pub(super) fn is_preempted_before(kernel: &Kernel, (node, at): (u8, u64)) -> bool {
+    let Interruption { reason, registers: [_, sp, ..], .. } = kernel.watch.interruption;
+    reason == Reason::Stall
+        && sp != 0
+        && kernel.processes[kernel.process()].host == node
+        && (1..=1000).contains(&at.saturating_sub(kernel.now))
+}
+
+/// Commands that take gdb out of the shim, to the instruction of the program that follows the system call or the preemption.
 fn script(kernel: &Kernel, pid: u32) -> io::Result<String> {
     let mut address = [0; 8];
     let top = kernel.threads[usize::from(kernel.current)].stack;
     let pc = top - (size_of::<Frame>() - std::mem::offset_of!(Frame, pc)) as u64;
     std::fs::File::open(format!("/proc/{pid}/mem"))?.read_exact_at(&mut address, pc)?;
-    let back = u64::from_le_bytes(address);
+    let Interruption { reason, registers: [next, sp, ..], .. } = kernel.watch.interruption;
+    let (back, only_this_thread) = match reason {
+        Reason::Stall => (next, format!(" if $sp == {sp:#x}")),
+        _ => (u64::from_le_bytes(address), String::new()),
+    };
     let mut script = format!(
         "# The simulation uses these signals to intercept system calls and instructions.\n\
          handle SIGSYS SIGSEGV nostop noprint pass\n\
-         # The fault `threads` single-steps with this one.\n\
-         handle SIGTRAP nostop noprint pass\n\
-         tbreak *{back:#x}\n\
+         tbreak *{back:#x}{only_this_thread}\n\
          continue\n"
     );
     let islands = kernel.processes[kernel.process()].islands;

@@ -81,6 +81,8 @@ pub(crate) struct Monitor {
     branches: Vec<(u64, u64)>,
     origin: u64,
     stop: Option<(u8, u64)>,
+    /// The real process that a debugger is attached to.
+    debugged: Option<u32>,
     trace: Option<Trace>,
     inputs: Option<Recorder>,
     dropped_faults: BTreeSet<u32>,
@@ -109,6 +111,7 @@ impl Monitor {
             origin,
             stop: controls.stop.map(|(node, at)| (node, after(origin, at))),
             trace: (!controls.trace.is_empty()).then(|| Trace::create(dir, controls.trace)).transpose()?,
+            debugged: None,
             inputs: None,
             only_faults: controls.only_faults,
             sequel: controls.sequel,
@@ -234,11 +237,15 @@ impl Monitor {
             namer.look(state, &mut self.symbols);
         }
         let kernel = &mut state.kernel;
-        if let Some((call, result)) = &reported {
-            let goes_on = self.returned(kernel, ask, call, *result, stop);
-            if !goes_on.map_err(|e| Failed::Io("cannot inspect the simulation".into(), e))? {
-                return Err(Failed::Stopped);
+        let goes_on = match &reported {
+            Some((call, result)) => self.returned(kernel, ask, call, *result, stop),
+            None if self.stop.take_if(|it| debugger::is_preempted_before(kernel, *it)).is_some() => {
+                self.await_debugger(kernel, "a preemption".to_owned(), stop)
             }
+            None => Ok(true),
+        };
+        if !goes_on.map_err(|e| Failed::Io("cannot inspect the simulation".into(), e))? {
+            return Err(Failed::Stopped);
         }
         // Branches begin when a call returns, so they do not depend on what else the harness is asked.
         if reported.is_some() || kernel.calls == 0 {
@@ -248,7 +255,16 @@ impl Monitor {
             }
         }
         let times = self.branches.last().map(|(at, _)| *at).into_iter().chain(self.stop.map(|(_, at)| at));
-        kernel.watch.from = times.chain(next_survey).chain(self.visitor.due()).min().unwrap_or(0);
+        self.debugged.take_if(|pid| !debugger::is_attached(*pid));
+        kernel.watch.debugged = self.debugged.is_some();
+        kernel.watch.interruptions = self.activity.is_some() || self.stop.is_some();
+        kernel.watch.interruption.reason = Reason::Nothing;
+        kernel.watch.from = times
+            .chain(self.debugged.map(|_| kernel.now))
+            .chain(next_survey)
+            .chain(self.visitor.due())
+            .min()
+            .unwrap_or(0);
         kernel.watch.writes = self.trace_level == TraceLevel::Everything;
         kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes);
         kernel.watch.sites = self.namer.is_some();
@@ -256,9 +272,8 @@ impl Monitor {
         Ok(())
     }
 
-    fn record_activity(&mut self, state: &mut Shared, ask: Ask, reported: Option<(Call, i64)>) {
+    fn record_activity(&mut self, state: &Shared, ask: Ask, reported: Option<(Call, i64)>) {
         let interruption = state.kernel.watch.interruption;
-        state.kernel.watch.interruption.reason = Reason::Nothing;
         let Some(activity) = &mut self.activity else { return };
         match (ask, reported) {
             (Ask::Exec, _) => self.symbols.forget(&state.kernel.processes[state.kernel.process()]),
@@ -310,10 +325,20 @@ impl Monitor {
         let due =
             |(node, at): &mut (u8, u64)| *node == process.host && kernel.now >= *at && ask == Ask::Records;
         if self.stop.take_if(due).is_some() {
-            self.trace.as_mut().map_or(Ok(()), Trace::flush)?;
-            return debugger::wait(kernel, &self.dir, line(), stop);
+            return self.await_debugger(kernel, line(), stop);
         }
         Ok(true)
+    }
+
+    fn await_debugger(
+        &mut self,
+        kernel: &Kernel,
+        place: String,
+        stop: &dyn Fn() -> bool,
+    ) -> io::Result<bool> {
+        self.trace.as_mut().map_or(Ok(()), Trace::flush)?;
+        self.debugged = Some(kernel.processes[kernel.process()].real);
+        debugger::wait(kernel, &self.dir, place, stop)
     }
 
     /// Writes what was recorded, however the simulation has ended.

@@ -86,7 +86,7 @@ impl Kernel {
         let schedule = &self.scheduler.nodes[node];
         let affordable = schedule.steps_from.max(schedule.stalls_from) <= self.now;
         let overdrawn = schedule.stalls_from.saturating_sub(self.now) > OVERDRAFT;
-        if !schedule.has(Mode::Preempt) || self.is_alone(node) {
+        if !schedule.has(Mode::Preempt) || self.is_alone(node) || self.watch.debugged {
             return false;
         }
         // The thread has just released a lock that others wait for, often because it was stalled while it held the lock.
@@ -111,8 +111,9 @@ impl Kernel {
 
     /// Whether the running thread is being single-stepped.
     pub fn is_stepped(&mut self) -> bool {
+        let is_debugged = self.watch.debugged;
         let marks = self.marks(self.current as usize);
-        marks.steps > 0 || marks.probed
+        marks.steps > 0 && !is_debugged || marks.probed
     }
 
     /// Ends the single-stepping of the running thread.

@@ -71,7 +71,7 @@ impl Fault for Upgrade {
         let version = upgraded.prepare().await?;
         let order: Vec<_> = nodes.iter().map(|n| on.deployment.name(*n)).collect();
         let description = format!("upgrades to version {version}, one after the other: {}", order.join(", "));
-        let (on, these) = (on.clone(), nodes.clone());
+        let (on, these, to) = (on.clone(), nodes.clone(), Json::Object(self.to.clone()));
         Ok(Background::start(nodes, description, |stop| async move {
             let (mut started, mut served) = (0, 0);
             let changes = |node: &usize| {
@@ -80,6 +80,21 @@ impl Fault for Upgrade {
             let mut left = Vec::from_iter(these.iter().copied().filter(changes));
             let changing = left.len();
             let begun = Instant::now();
+            let migrated = match on.deployment.target.described() {
+                Some(described) => described.migrate(&to, &on.deployment).await,
+                None => Ok(0),
+            };
+            let migrated = match migrated {
+                Err(Error::Target(why)) => {
+                    let description = format!("no node was upgraded, because {why}");
+                    return Ok(Evidence {
+                        effective: false,
+                        description,
+                        measured: counts([("nodes_upgraded", 0)]),
+                    });
+                }
+                other => other?,
+            };
             let lasts = on.deployment.main_end.get().map_or(on.lasts, |end| on.lasts.min(*end - begun));
             let turn = lasts.mul_f64(SPREAD) / these.len().max(1) as u32;
             for (node, number) in these.into_iter().zip(0..) {
@@ -105,10 +120,11 @@ impl Fault for Upgrade {
             measured.insert("version".into(), version.into());
             Ok(Evidence {
                 // Other roles are only restarted.
-                effective: started > 0 && (left.is_empty() || left.len() < changing),
+                effective: if changing == 0 { migrated > 0 } else { started > 0 && left.len() < changing },
                 description: format!(
-                    "{} restarted, of which {served} became ready",
-                    counted(started, "node")
+                    "{} restarted, of which {served} became ready{}",
+                    counted(started, "node"),
+                    if changing + migrated == 0 { "; `to` changes none of their programs" } else { "" }
                 ),
                 measured,
             })

@@ -191,6 +191,12 @@ pub trait Described: Send + Sync {
         [None, None]
     }
 
+    /// Runs those roles with `once` again whose programs an upgrade to these options changes. Returns their number.
+    #[doc(hidden)]
+    async fn migrate(&self, _to: &serde_json::Value, _on: &crate::Deployment) -> Result<usize, crate::Error> {
+        Ok(0)
+    }
+
     /// The names of the faults that a node's role defines.
     fn own_faults(&self, _node: usize) -> Vec<String> {
         Vec::new()

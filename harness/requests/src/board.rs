@@ -31,6 +31,8 @@ pub enum Opaque {
     Malformed,
     /// A part of a known protocol.
     Uses(&'static str),
+    /// Not the connection, but whether a request on it writes.
+    MayRead,
 }
 
 impl fmt::Display for Opaque {
@@ -41,6 +43,9 @@ impl fmt::Display for Opaque {
             }
             Opaque::Unknown => f.write_str("are not HTTP, gRPC, Redis, PostgreSQL or MySQL"),
             Opaque::Malformed => f.write_str("have a message that squall cannot decode"),
+            Opaque::MayRead => f.write_str(
+                "call scripts or functions; if these write, select them with `command` or `contains`",
+            ),
             Opaque::Uses(what) => write!(f, "use {what}, which squall does not decode"),
         }
     }
@@ -62,6 +67,9 @@ pub struct Seen {
     pub is_pooled: bool,
     /// The faults that have affected any.
     pub met: BTreeSet<String>,
+    /// The places of the first and the last among all requests between its ends.
+    #[serde(skip)]
+    span: [u64; 2],
 }
 
 /// What a run's nodes have asked of each other in its main phase. It is the data of a note.
@@ -165,7 +173,13 @@ impl Board {
         let covered = state.seen.iter().filter(|(ends, _)| rule.covers(**ends));
         Outcome {
             kinds: covered.flat_map(|(_, kinds)| kinds.keys().cloned()).collect(),
-            opaque: state.opaque.iter().copied().filter(|(ends, _)| rule.covers(*ends)).collect(),
+            opaque: state
+                .opaque
+                .iter()
+                .copied()
+                .filter(|(ends, _)| rule.covers(*ends))
+                .chain(outcome.opaque)
+                .collect(),
             ..outcome
         }
     }
@@ -219,9 +233,15 @@ impl Board {
         let State { rules, seen, .. } = &mut *self.lock();
         let kind = count(seen.entry(ends).or_default(), ends, request, is_pooled);
         let mut hit = None;
-        for (&rule, active) in
-            rules.iter_mut().filter(|(_, it)| it.rule.covers(ends) && it.rule.matches(request))
-        {
+        for (&rule, active) in rules.iter_mut().filter(|(_, it)| it.rule.covers(ends)) {
+            match active.rule.matches(request) {
+                Some(true) => {}
+                None if !active.outcome.opaque.contains(&(ends, Opaque::MayRead)) => {
+                    active.outcome.opaque.push((ends, Opaque::MayRead));
+                    continue;
+                }
+                _ => continue,
+            }
             active.outcome.matched += 1;
             let is_picked = match active.rule.pick {
                 Pick::Share(share) => active.random.hits(share),
@@ -243,16 +263,17 @@ impl Board {
     }
 }
 
-/// Routes of one method and length that were each seen once differ in a name, such as a user's. They become one kind.
+/// Routes of one method and length that were each in use for only a short time differ in a name, such as a user's. They become one kind.
 fn with_names_merged(kinds: BTreeMap<Kind, Seen>) -> Vec<Seen> {
-    let is_single = |it: &Seen| it.count == 1 && it.kind.protocol == Protocol::Http;
+    let total: u64 = kinds.values().map(|it| it.count).sum();
+    let is_single = |it: &Seen| 4 * (it.span[1] - it.span[0]) < total && it.kind.protocol == Protocol::Http;
     let (singles, mut all): (Vec<_>, Vec<_>) = kinds.into_values().partition(is_single);
     let mut merged = BTreeMap::new();
     for seen in singles {
         let join = |sum: &mut Seen| {
             let pairs = sum.kind.object.split('/').zip(seen.kind.object.split('/'));
             sum.kind.object = Vec::from_iter(pairs.map(|(a, b)| if a == b { a } else { "*" })).join("/");
-            (sum.count, sum.is_pooled) = (sum.count + 1, sum.is_pooled || seen.is_pooled);
+            (sum.count, sum.is_pooled) = (sum.count + seen.count, sum.is_pooled || seen.is_pooled);
             sum.has_idempotency_key &= seen.has_idempotency_key;
             sum.met.extend(seen.met.iter().cloned());
         };
@@ -272,7 +293,7 @@ fn count<'a>(
     request: &'a Request,
     is_pooled: bool,
 ) -> &'a Kind {
-    let mut kind = request.kind.clone();
+    let (mut kind, place) = (request.kind.clone(), kinds.values().map(|it| it.count).sum());
     if kinds.len() >= KINDS_MAX && !kinds.contains_key(&kind) {
         kind.object.clear();
         if kinds.len() >= 2 * KINDS_MAX && !kinds.contains_key(&kind) {
@@ -287,8 +308,9 @@ fn count<'a>(
         has_idempotency_key: true,
         is_pooled,
         met: BTreeSet::new(),
+        span: [place; 2],
     });
-    seen.count += 1;
+    (seen.count, seen.span[1]) = (seen.count + 1, place);
     seen.is_pooled |= is_pooled;
     seen.has_idempotency_key &= request.has_idempotency_key;
     &seen.kind

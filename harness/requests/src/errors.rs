@@ -71,24 +71,27 @@ impl ErrorReply {
         }
     }
 
-    /// Whether a real server could refuse this request with it. One that is read-only or full still answers reads.
-    pub(crate) fn can_refuse(&self, Request { kind, text, can_fail, .. }: &Request) -> bool {
+    /// Whether a real server could refuse this request with it. One that is read-only or full still answers reads. `None` for a
+    /// script or a function, which may be either.
+    pub(crate) fn can_refuse(&self, Request { kind, text, can_fail, .. }: &Request) -> Option<bool> {
         let writes = || {
             let is_change =
                 |word: &str| ["INSERT", "UPDATE", "DELETE"].iter().any(|it| word.eq_ignore_ascii_case(it));
             !["SELECT", "WITH", "COMMIT"].contains(&&*kind.verb)
                 || text.split([' ', '(', '\n', ';']).any(is_change)
         };
-        match self {
+        let is_call = || text.to_ascii_lowercase().contains(&format!("{}(", kind.object));
+        let writes = || Some(writes()).filter(|writes| *writes || !is_call());
+        Some(match self {
             ErrorReply::Reset => true,
             _ if !can_fail => false,
-            ErrorReply::Redis(message) => redis::refuses(message, &kind.verb),
-            ErrorReply::SqlState(state) if state == "25006" => writes(),
+            ErrorReply::Redis(message) => redis::refuses(message, &kind.verb)?,
+            ErrorReply::SqlState(state) if state == "25006" => writes()?,
             // Constraints can be deferred.
-            ErrorReply::SqlState(state) if state.starts_with("23") => writes() || kind.verb == "COMMIT",
-            ErrorReply::Mysql(1062 | 1290 | 1451 | 1452 | 1792 | 1836) => writes(),
+            ErrorReply::SqlState(state) if state.starts_with("23") => writes()? || kind.verb == "COMMIT",
+            ErrorReply::Mysql(1062 | 1290 | 1451 | 1452 | 1792 | 1836) => writes()?,
             _ => true,
-        }
+        })
     }
 
     /// Whether a client may conclude from it that the server has not acted.

@@ -40,6 +40,8 @@ pub struct Filter {
     /// A verb, perhaps followed by a table.
     pub command: Option<String>,
     pub contains: Option<String>,
+    /// Whether it must have an `Idempotency-Key`.
+    pub keyed: bool,
 }
 
 /// Which of the matching requests are affected. They count from 1.
@@ -83,7 +85,7 @@ impl Filter {
         others.is_none() && self.protocol.is_none_or(|own| own == protocol)
     }
 
-    fn matches(&self, Request { kind, text, .. }: &Request) -> bool {
+    fn matches(&self, Request { kind, text, has_idempotency_key, .. }: &Request) -> bool {
         let is_method = |method: &str| {
             let is_call = kind.protocol == Protocol::Grpc && text.rsplit('/').next() == Some(method);
             is_call || method.eq_ignore_ascii_case(&kind.verb)
@@ -97,6 +99,7 @@ impl Filter {
             })
         };
         self.fits(kind.protocol)
+            && (!self.keyed || *has_idempotency_key)
             && self.method.as_deref().is_none_or(is_method)
             && self.command.as_deref().is_none_or(is_command)
             && self.route.as_ref().is_none_or(|route| is_match(route.as_bytes(), path_of(text).as_bytes()))
@@ -126,9 +129,15 @@ impl Rule {
         self.links.contains(&(ends.from, ends.to)) && self.port.is_none_or(|port| port == ends.port)
     }
 
-    pub(crate) fn matches(&self, request: &Request) -> bool {
-        !matches!(&self.harm, Harm::Error { error, has_acted: false, .. } if !error.can_refuse(request))
-            && self.harm.fits(request.kind.protocol)
-            && self.filter.matches(request)
+    /// `None` if the request may be a read, which cannot get the rule's error. Whoever names such a request says that it writes.
+    pub(crate) fn matches(&self, request: &Request) -> Option<bool> {
+        let is_named = self.filter.command.is_some() || self.filter.contains.is_some();
+        match &self.harm {
+            _ if !self.harm.fits(request.kind.protocol) || !self.filter.matches(request) => Some(false),
+            Harm::Error { error, has_acted: false, .. } => {
+                error.can_refuse(request).or(is_named.then_some(true))
+            }
+            _ => Some(true),
+        }
     }
 }

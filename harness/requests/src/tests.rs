@@ -132,7 +132,7 @@ fn a_star_stays_within_its_segment() {
         ("/orders", false),
     ] {
         let rule = Rule { filter: Filter { route: Some(route.into()), ..Filter::default() }, ..refusing(1) };
-        assert_eq!(rule.matches(&request), matches, "{route}");
+        assert_eq!(rule.matches(&request), Some(matches), "{route}");
     }
 }
 
@@ -285,7 +285,14 @@ fn a_result_is_cut_among_its_rows() {
 #[test]
 fn routes_that_differ_in_a_name_are_one_kind() {
     let board = Arc::<Board>::default();
-    for path in ["/users/ann/cart", "/health", "/users/bob/cart", "/users/all/carts", "/users/all/carts"] {
+    for path in [
+        "/users/all/carts",
+        "/users/ann/cart",
+        "/users/ann/cart",
+        "/health",
+        "/users/bob/cart",
+        "/users/all/carts",
+    ] {
         board.select(
             Ends { from: None, to: 0, port: 1 },
             &Request::of_route(Protocol::Http, "GET", path),
@@ -294,5 +301,20 @@ fn routes_that_differ_in_a_name_are_one_kind() {
     }
     let seen =
         Vec::from_iter(board.take_seen().into_iter().map(|it| format!("{} {}", it.count, it.kind.object)));
-    assert_eq!(seen, ["2 /users/all/carts", "1 /health", "2 /users/*/cart"]);
+    assert_eq!(seen, ["2 /users/all/carts", "1 /health", "3 /users/*/cart"]);
+}
+
+#[test]
+fn a_script_is_refused_as_a_write_only_if_it_is_named() {
+    let kind = Kind { protocol: Protocol::Redis, verb: "EVAL".into(), object: String::new() };
+    let script = Request { kind, text: String::new(), can_fail: true, has_idempotency_key: false };
+    let harm = Harm::Error { error: "READONLY".parse().unwrap(), has_acted: false, retry_after: None };
+    let matches = |command, keyed| {
+        Rule { harm: harm.clone(), filter: Filter { command, keyed, ..Filter::default() }, ..refusing(1) }
+            .matches(&script)
+    };
+    assert_eq!(
+        [matches(None, false), matches(Some("eval".into()), false), matches(None, true)],
+        [None, Some(true), Some(false)]
+    );
 }

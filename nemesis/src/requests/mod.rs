@@ -58,6 +58,8 @@ struct Selection {
     command: Option<String>,
     /// Affects only requests with this text in their URL, statement or arguments.
     contains: Option<String>,
+    /// Affects only requests that have an `Idempotency-Key`.
+    keyed: bool,
     /// Share of those requests; default: all if an option above selects them, otherwise random from 10 to 60 %.
     share: Option<f64>,
     /// Affects only so many requests, the first ones of each injection.
@@ -77,6 +79,7 @@ impl Default for Selection {
             route,
             command,
             contains,
+            keyed: false,
             share,
             first,
             nth,
@@ -86,13 +89,13 @@ impl Default for Selection {
 }
 
 impl Selection {
-    const KEYS: [&str; 9] =
-        ["protocol", "method", "route", "command", "contains", "share", "first", "nth", "targets"];
+    const KEYS: [&str; 10] =
+        ["protocol", "method", "route", "command", "contains", "keyed", "share", "first", "nth", "targets"];
 
     fn filter(&self) -> Filter {
         let [method, route, command, contains] =
             [&self.method, &self.route, &self.command, &self.contains].map(Option::clone);
-        Filter { protocol: self.protocol, method, route, command, contains }
+        Filter { protocol: self.protocol, method, route, command, contains, keyed: self.keyed }
     }
 
     fn check(&self, harm: &Harm) -> Result<(), String> {

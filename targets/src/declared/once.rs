@@ -1,4 +1,4 @@
-//! Roles with `once`, which run to their end while the cluster starts.
+//! Roles with `once`, which run to their end while the cluster starts, and before an upgrade that changes them.
 
 use std::time::{Duration, Instant};
 
@@ -14,20 +14,24 @@ use super::system::RoleDefinition;
 const ASK_EVERY: Duration = Duration::from_millis(20);
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
+pub(super) fn with_job_hosts(on: &Deployment) -> Layout {
+    let layout_of = |host: &std::sync::Arc<dyn Node>| NodeLayout {
+        name: host.name().to_owned(),
+        address: host.address(),
+        data_dir: host.data_dir().to_owned(),
+    };
+    let nodes = on.layout.nodes.iter().cloned().chain(on.job_hosts.iter().map(layout_of));
+    Layout { nodes: nodes.collect() }
+}
+
 impl Part {
     /// Runs the role's program on its job host until it has succeeded.
     pub(super) async fn run_once(&self, role: &RoleDefinition, on: &Deployment) -> Result<(), Error> {
-        let layout_of = |host: &std::sync::Arc<dyn Node>| NodeLayout {
-            name: host.name().to_owned(),
-            address: host.address(),
-            data_dir: host.data_dir().to_owned(),
-        };
-        let nodes = on.layout.nodes.iter().cloned().chain(on.job_hosts.iter().map(layout_of));
         let node = self.group(0).start;
         let host = &on.job_hosts[node - on.nodes.len()];
         let (begun, limit) = (Instant::now(), on.ready_limit.max(STEP_LIMIT));
         on.set_awaited(Some(format!("{} to finish", host.name())));
-        let layout = Layout { nodes: nodes.collect() };
+        let layout = with_job_hosts(on);
         let mut restarts =
             if role.keys.restart == Restart::Never { 0 } else { role.max_restarts.unwrap_or(u32::MAX) };
         for program in self.programs(node, &layout) {

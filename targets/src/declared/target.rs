@@ -129,6 +129,21 @@ impl Declared {
     fn leading(&self) -> Option<&Part> {
         self.parts.iter().find(|part| part.has_leader())
     }
+
+    /// The same system after an upgrade.
+    fn with_options(&self, options: &Json) -> Result<Declared, Error> {
+        let own = Json::Object(self.front.options.clone().into_iter().collect());
+        let mut upgraded = Declared::of(self.system.clone(), &merged(&own, options))?;
+        if self.system.options_are_applied && upgraded.front.options != self.front.options {
+            return Err(Error::Config(format!(
+                "an upgrade cannot change the variables of a Compose file to {options}; describe the system with \
+                 `roles` and `options` instead"
+            )));
+        }
+        role_images::check_unchanged(&self.system.roles, &self.front, &upgraded.front)?;
+        upgraded.parts.iter_mut().zip(&self.parts).for_each(|(new, old)| new.shared = old.shared.clone());
+        Ok(upgraded)
+    }
 }
 
 #[async_trait]
@@ -199,17 +214,7 @@ impl Target for Declared {
     }
 
     fn upgraded(&self, options: &Json) -> Result<Option<Arc<dyn Target>>, Error> {
-        let own = Json::Object(self.front.options.clone().into_iter().collect());
-        let mut upgraded = Declared::of(self.system.clone(), &merged(&own, options))?;
-        if self.system.options_are_applied && upgraded.front.options != self.front.options {
-            return Err(Error::Config(format!(
-                "an upgrade cannot change the variables of a Compose file to {options}; describe the system with \
-                 `roles` and `options` instead"
-            )));
-        }
-        role_images::check_unchanged(&self.system.roles, &self.front, &upgraded.front)?;
-        upgraded.parts.iter_mut().zip(&self.parts).for_each(|(new, old)| new.shared = old.shared.clone());
-        Ok(Some(Arc::new(upgraded)))
+        Ok(Some(Arc::new(self.with_options(options)?)))
     }
 
     async fn connect(&self, node: usize, via: Via<'_>) -> Result<Box<dyn Client>, Error> {
@@ -281,6 +286,19 @@ impl Inside for Declared {
 impl Described for Declared {
     fn roles(&self) -> &[Role] {
         &self.roles[..self.system.named_roles().iter().take_while(|role| !role.once).count()]
+    }
+
+    async fn migrate(&self, to: &Json, on: &Deployment) -> Result<usize, Error> {
+        let (upgraded, layout, mut count) = (self.with_options(to)?, super::once::with_job_hosts(on), 0);
+        for ((role, old), new) in self.system.roles.iter().zip(&self.parts).zip(&upgraded.parts) {
+            let programs = |of: &Part| of.programs(of.group(0).start, &layout);
+            if role.once && programs(old) != programs(new) {
+                let done = new.run_once(role, on).await;
+                on.set_awaited(None);
+                count += done.map(|()| 1)?;
+            }
+        }
+        Ok(count)
     }
 
     fn hosts(&self) -> Vec<NodeName> {

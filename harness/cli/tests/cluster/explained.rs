@@ -58,9 +58,9 @@ def audit(node, history):
 
 squall.main()
 "#;
-const TARGET: &str = "name: numbers\nclient: {command: [/usr/bin/python3, -S, client.py]}\nroles:\n  \
+pub const TARGET: &str = "name: numbers\nclient: {command: [/usr/bin/python3, -S, client.py]}\nroles:\n  \
     db: {command: [/usr/bin/python3, -S, '{dir}/server.py'], ports: {client: 7000}, ready: {port: client}}\n";
-const LOAD: &str =
+pub const LOAD: &str =
     "provider: simulated\nseed: 1\ntargets: [./target.yaml]\nconcurrency: 2\nrate: 5\nwarm_up: 500ms\n";
 const SIGNATURE: &str = "numbers/properties/nothing-is-lost";
 
@@ -90,7 +90,7 @@ pub fn tests() -> Vec<Test> {
     ]
 }
 
-fn project(campaign: &str) -> TempDir {
+pub fn project(campaign: &str) -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
     for (name, text) in
         [("server.py", SERVER), ("client.py", CLIENT), ("target.yaml", TARGET), ("c.yaml", campaign)]
@@ -100,7 +100,7 @@ fn project(campaign: &str) -> TempDir {
     dir
 }
 
-fn command(dir: &Path, code: i32, words: &[&str]) -> Done {
+pub fn command(dir: &Path, code: i32, words: &[&str]) -> Done {
     let done = finish(
         squall().current_dir(dir).env("SQUALL_SNAPSHOTS", "verify").args(words).args(["--format", "json"]),
     );
@@ -191,7 +191,7 @@ while True:
             pass
 "#;
 
-fn texts(story: &Json, kind: &str) -> Vec<String> {
+pub fn texts(story: &Json, kind: &str) -> Vec<String> {
     let steps = story["steps"].as_array().expect("steps").iter().filter(|step| step["kind"] == kind);
     steps.map(|step| step["text"].as_str().expect("a text").to_owned()).collect()
 }

@@ -26,6 +26,7 @@ mod images;
 mod languages;
 mod leaks;
 mod lies;
+mod located;
 mod machine;
 mod machines;
 mod maelstrom;
@@ -73,6 +74,7 @@ fn main() -> ExitCode {
         [
             gate::tests(),
             explained::tests(),
+            located::tests(),
             experiments::tests(),
             privacy::tests(),
             generated::tests(),

@@ -69,12 +69,13 @@ fn is_write(verb: &str) -> bool {
     WRITING.iter().any(|part| verb.contains(part)) && !verb.ends_with("_RO") && !verb.ends_with("EXPIRETIME")
 }
 
-/// Whether a server ever gives this error for this command.
-pub(crate) fn refuses(error: &str, verb: &str) -> bool {
-    match error.split(' ').next() {
-        Some("NOSCRIPT") => verb.starts_with("EVALSHA"),
-        Some("TRYAGAIN") => true,
-        _ => also_refuses(error, verb) || ["EXEC", "EVAL", "EVALSHA", "FCALL"].contains(&verb),
+/// Whether a server gives this error for this command. `None` if that depends on what a script does.
+pub(crate) fn refuses(error: &str, verb: &str) -> Option<bool> {
+    match (error.split(' ').next(), verb) {
+        (Some("NOSCRIPT"), _) => Some(verb.starts_with("EVALSHA")),
+        (Some("TRYAGAIN"), _) | (Some("OOM"), "EXEC") => Some(true),
+        (Some("READONLY" | "OOM"), "EVAL" | "EVALSHA" | "FCALL") => None,
+        _ => Some(also_refuses(error, verb)),
     }
 }
 

@@ -56,7 +56,7 @@ pub(super) fn ways(seen: &Seen) -> impl Iterator<Item = (&'static str, Json)> + 
         ("slow-request", json!({ "when": "after" }), seen.can_fail),
         ("request-error", json!({ "error": 429 }), is_http),
         // Without a key, the caller has not said that a repetition is safe.
-        ("repeat-request", json!({}), seen.has_idempotency_key),
+        ("repeat-request", json!({ "keyed": true }), seen.has_idempotency_key),
         ("slow-request", json!({ "when": "before" }), seen.can_fail),
         ("slow-request", json!({ "when": "body" }), has_routes),
     ];
@@ -111,6 +111,11 @@ impl Sweep {
             }
         }
         layout.own_faults.iter().for_each(|fault| add(fault, json!({}), json!({})));
+        // An operation may end at its first error, so errors in a row never reach its second request of the same kind.
+        let fallible = survey.requests.iter().filter(|it| it.can_fail && it.count > 1);
+        fallible
+            .filter_map(|it| aim_at(layout, it))
+            .for_each(|aim| add("request-error", json!({ "share": 0.4 }), aim));
     }
 
     /// Lets those trials of a run be made again that met no request in their turn.
@@ -210,7 +215,12 @@ mod tests {
         }
         assert_eq!(
             tried,
-            [r#"request-error "COMMIT" "after""#, "new-address null null", r#"request-error "COMMIT" null"#]
+            [
+                r#"request-error "COMMIT" "after""#,
+                "new-address null null",
+                r#"request-error "COMMIT" null"#,
+                r#"request-error "COMMIT" null"#
+            ]
         );
     }
 }

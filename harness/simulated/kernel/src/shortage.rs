@@ -120,7 +120,15 @@ impl Kernel {
         let free = program.descriptor(true);
         program.native(&Call { number: nr::CLOSE, args: [free as u64, 0, 0, 0, 0, 0] });
         if limit.ceiling == 0 {
-            limit.ceiling = (free + i64::from(limit.room)).max(1);
+            const F_GETFD: u64 = 1;
+            let is_free = |it: &i64| {
+                program.native(&Call { number: nr::FCNTL, args: [*it as u64, F_GETFD, 0, 0, 0, 0] }) < 0
+            };
+            limit.ceiling = (free..crate::DESCRIPTORS as i64)
+                .filter(is_free)
+                .nth(limit.room as usize)
+                .unwrap_or(i64::MAX)
+                .max(1);
         }
         let is_refused = opens && free >= limit.ceiling;
         if is_refused {

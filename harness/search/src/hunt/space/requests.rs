@@ -62,6 +62,7 @@ pub(super) fn schedule(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<
                     (share(whole, 0.15 + 0.85 * f64::from(turn) / turns), share(whole, 0.8 / turns));
             }
             match round {
+                _ if options.get("share").is_some() => {}
                 // A delay outlasts a turn, so each takes another operation. More would hold up all clients.
                 0 if fault == "slow-request" => {
                     options["nth"] = (if takes_turns { turn + 1 } else { 1 }).into()

@@ -58,6 +58,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_simulated_kill_for_memory_spares_small_processes", || spares_small("simulated")),
         clusters("a_local_kill_for_memory_spares_small_processes", || spares_small("local")),
         clusters("an_idle_process_lacks_no_descriptors", idle_is_not_short),
+        Test::new("an_upgrade_migrates_first_and_must_change_something", migrates_first),
         Test::new("a_date_that_a_certificate_does_not_fit_is_named", wrong_date),
         Test::new("requests_that_tls_hides_are_named", hidden_by_tls),
         simulated("grpc").needs(etcd).needs_program("etcdctl", "etcd-client"),
@@ -137,6 +138,24 @@ fn idle_is_not_short() {
     let server = "{ready: {command: 'true'}, command: [/bin/sh, -c, 'sleep 99 | cat']}";
     let run = call("local", "nothing", server, &["{descriptors: {on: server}}"]);
     assert_eq!(effective(run.result()), 1, "only `own-go` has an effect: {}", run.done.stderr);
+}
+
+fn migrates_first() {
+    let roles = format!(
+        "{{{API}]}}\n  migration: {{once: true, command: 'test {{schema}} != bad'}}\noptions: {{schema: old}}"
+    );
+    let proven = |schema| {
+        effective(
+            call(
+                "simulated",
+                "nothing",
+                &roles,
+                &[&format!("{{upgrade: {{on: server, to: {{schema: {schema}}}}}}}")],
+            )
+            .result(),
+        )
+    };
+    assert_eq!(["old", "new", "bad"].map(proven), [1, 2, 1]);
 }
 
 fn hidden_by_tls() {

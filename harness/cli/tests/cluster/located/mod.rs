@@ -1,0 +1,168 @@
+//! Stories name the lines of the user's code in each language. The servers beside this file mark the two that they must name.
+
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value as Json, json};
+use squall_testing::Test;
+use tempfile::TempDir;
+
+use crate::explained::{LOAD, TARGET, command, project, texts};
+use crate::needs::python;
+use crate::support::only_run;
+
+const POWER_LOSS: &str = "time_limit: 1s\nschedule: {at: 300ms, fault: power-loss, for: 100ms}\n";
+const PYTHON: &str = "/usr/bin/python3 -S {dir}/server.py";
+const BUILT: &str = "{dir}/server";
+const CC: &str = "cc -g -Wall -Wextra -Werror -pthread -o server";
+const JAVAC: &str = "javac -Xlint:all -Werror";
+
+pub fn tests() -> Vec<Test> {
+    let of = |language: &str, file: &'static str, build: &str, start: &'static str| {
+        let build = build.to_owned();
+        Test::new(&format!("a_story_names_the_lines_of_{language}"), move || {
+            lines_are_named(file, &build, start)
+        })
+    };
+    let compiled = "java -Xcomp -XX:CompileCommand=compileonly,Server::* -cp {dir} Server";
+    let tests = [
+        of("c", "server.c", &format!("{CC} -O2 -gz"), BUILT),
+        of("rust", "server.rs", "rustc -g -D warnings", BUILT).needs_program("rustc", "rustc").nightly(),
+        of("go", "server.go", "go build", BUILT).needs_program("go", "golang-go"),
+        of("python", "server.py", "true", PYTHON),
+        of("javascript", "server.mjs", "true", "node {dir}/server.mjs").needs_program("node", "nodejs"),
+        of("java", "Server.java", JAVAC, "java -cp {dir} Server")
+            .needs_program("javac", "default-jdk-headless"),
+        of("compiled_java", "Server.java", JAVAC, compiled)
+            .needs_program("javac", "default-jdk-headless")
+            .nightly(),
+        Test::new("a_story_says_how_to_get_lines", without_debug_information),
+        Test::new("a_story_names_the_line_of_a_crash", a_crash_is_located),
+        Test::new("a_story_names_the_line_of_a_preemption", a_race_is_located),
+        Test::new("a_story_says_that_a_kill_is_enough", a_kill_is_enough),
+        Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix),
+    ];
+    tests.map(|test| test.needs(python)).into()
+}
+
+fn source(file: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/located").join(file))
+        .expect("a server")
+}
+
+/// A project whose run has failed.
+fn failed(campaign: &str, (file, text): (&str, &str), build: &str, start: &str) -> TempDir {
+    let project = project(campaign);
+    let target = TARGET.replace("[/usr/bin/python3, -S, '{dir}/server.py']", &format!("'{start}'"));
+    for (name, text) in [(file, text), ("target.yaml", &target)] {
+        std::fs::write(project.path().join(name), text).expect("a file");
+    }
+    let built = Command::new("sh").args(["-c", &format!("{build} {file}")]).current_dir(&project).status();
+    assert!(built.expect("a shell").success());
+    command(project.path(), 1, &["run", "c.yaml"]);
+    project
+}
+
+fn story(project: &TempDir) -> Json {
+    command(project.path(), 0, &["explain", "--time-limit", "1ms"]).json
+}
+
+fn decisive(story: &Json) -> &Json {
+    story["steps"]
+        .as_array()
+        .and_then(|all| all.iter().find(|it| it["decisive"] == true))
+        .unwrap_or_else(|| panic!("{story}"))
+}
+
+fn line_of(text: &str, mark: &str) -> Json {
+    json!(text.lines().position(|line| line.ends_with(mark)).expect("a mark") + 1)
+}
+
+fn lines_are_named(file: &str, build: &str, start: &str) {
+    let text = source(file);
+    let project = failed(&format!("{LOAD}{POWER_LOSS}"), (file, &text), build, start);
+    let (run, story) = (only_run(&project.path().join("store")), story(&project));
+    for (depth, (function, mark)) in [("store", "inner"), ("serve", "outer")].into_iter().enumerate() {
+        let location = &decisive(&story)["locations"][depth];
+        assert!(location["function"].as_str().is_some_and(|it| it.ends_with(function)), "{story}");
+        assert_eq!((&location["file"], &location["line"]), (&json!(file), &line_of(&text, mark)), "{story}");
+    }
+    let page = std::fs::read_to_string(run.join("report.html")).expect("a report");
+    assert!(
+        page.contains(" inner\n</mark>")
+            && story["hint"].is_null()
+            && !run.join("smallest/activity.json").exists()
+    );
+}
+
+fn without_debug_information() {
+    let story = story(&failed(
+        &format!("{LOAD}{POWER_LOSS}"),
+        ("server.c", &source("server.c")),
+        "cc -s -o server",
+        BUILT,
+    ));
+    assert!(story["hint"].as_str().is_some_and(|it| it.contains("`-g`")), "{story}");
+    assert_eq!(decisive(&story)["locations"], json!([]));
+}
+
+fn a_crash_is_located() {
+    let text = source("server.c")
+        .replace("!= len) _exit(1)", "&& lseek(file, 0, SEEK_END) > 20) *(volatile int *)0 = 1");
+    let story = story(&failed(
+        &format!("{LOAD}time_limit: 2s\nrecovery_limit: 2s\nfaults: [none]\n"),
+        ("server.c", &text),
+        CC,
+        BUILT,
+    ));
+    assert!(
+        decisive(&story)["text"].as_str().is_some_and(|it| it.contains("crashes with SIGSEGV")),
+        "{story}"
+    );
+    assert_eq!(decisive(&story)["locations"][0]["line"], line_of(&text, "inner"));
+}
+
+fn a_race_is_located() {
+    let (text, load) = (source("race.c"), LOAD.replace("rate: 5", "rate: 300").replace("500ms", "0s"));
+    let campaign = format!(
+        "{load}time_limit: 2s\nschedule: {{at: 0s, for: 2s, fault: {{threads: {{modes: [preempt]}}}}}}\n"
+    );
+    let story = story(&failed(&campaign, ("race.c", &text), CC, BUILT));
+    let calls = story["steps"]
+        .as_array()
+        .expect("steps")
+        .iter()
+        .flat_map(|it| it["calls"].as_array().expect("calls"));
+    assert!(
+        calls.filter(|it| it["verb"] == "stall").any(|it| it["locations"][0]["function"] == "store"),
+        "{story}"
+    );
+}
+
+fn a_kill_is_enough() {
+    let text = source("server.py").replace("ab+", "wb+");
+    let project = failed(&format!("{LOAD}{POWER_LOSS}"), ("server.py", &text), "true", PYTHON);
+    let story = command(project.path(), 0, &["explain"]).json;
+    assert_eq!(
+        (&story["weaker"], texts(&story, "loss")),
+        (&json!("a kill in place of the power-loss"), Vec::new()),
+        "{story}"
+    );
+}
+
+/// The usual server forgets its numbers when it has stood still for half a second.
+fn a_longer_timeout_is_no_fix() {
+    let project = project(&format!(
+        "{LOAD}time_limit: 3s\nschedule: {{at: 600ms, fault: pause, for: 700ms}}\nexpect: {{invalid: [nothing is lost]}}\n"
+    ));
+    let (dir, server) = (project.path(), project.path().join("server.py"));
+    command(dir, 0, &["run", "c.yaml"]);
+    let measured = command(dir, 1, &["replay", "store/latest", "--nearby", "8"]).json;
+    let run = measured["explanation"].as_str().and_then(|it| it.rsplit(' ').next()).expect("a command");
+    let faulty = std::fs::read_to_string(&server).expect("a server");
+    for (limit, code, words) in [("> 2", 1, "4 times as long"), ("< 0", 0, "is gone")] {
+        std::fs::write(&server, faulty.replace("> 0.5", limit)).expect("a file");
+        let said = command(dir, code, &["replay", run, "--nearby", "8"]).json["explanation"].to_string();
+        assert!(said.contains(words), "{said}");
+    }
+}

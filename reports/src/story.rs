@@ -179,7 +179,10 @@ impl Story {
         };
         let twin = self.twin.as_ref().filter(|_| self.steps.iter().any(is_compared));
         let twin = twin.map(|it| {
-            format!("The passing twin is {it}. It has no call like those marked {}.", calls::ONLY_HERE)
+            format!(
+                "The passing twin is {it}. {} marks a call whose result or lines never occur there.",
+                calls::ONLY_HERE
+            )
         });
         twin.into_iter().chain(self.hint.clone())
     }

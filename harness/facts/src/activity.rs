@@ -50,7 +50,7 @@ pub enum Verb {
     Crash,
 }
 
-/// One end of a TCP connection.
+/// One end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Socket {
     /// Its own host and that of its peer.
@@ -85,6 +85,8 @@ pub struct Action {
     /// Relative to the node's data folder, if it is in there.
     pub file: String,
     pub amount: u64,
+    /// Where a write begins, if its call says so.
+    pub offset: Option<u64>,
     pub text: String,
     /// The name of the call's error.
     pub error: Option<String>,

@@ -101,7 +101,7 @@ pub enum Event {
         description: String,
         last_line: Option<String>,
     },
-    /// A call that never returns, and does in all `passing_runs`.
+    /// A call that never returns, and does in all `passing_runs`, if these were looked at.
     Blocked {
         program: String,
         call: String,
@@ -120,6 +120,17 @@ pub enum Event {
     OnlyInTwin {
         operation: u32,
         calls: Vec<Call>,
+    },
+    /// A call of the twin with an operation's `value`. No call like it has that value here.
+    NeverWith {
+        operation: u32,
+        value: String,
+        call: Call,
+    },
+    /// A call that its node never makes again, and that the twin makes so many more times.
+    NeverAgain {
+        call: Call,
+        in_twin: u64,
     },
 }
 
@@ -157,6 +168,7 @@ pub struct Call {
     pub serves: bool,
     pub file: String,
     pub amount: u64,
+    pub offset: Option<u64>,
     pub text: String,
     pub error: Option<String>,
     /// The innermost first.
@@ -174,6 +186,8 @@ pub enum Remark {
     ReadAt(u64),
     /// The connection has no data after this request.
     NeverAnswered,
+    /// A stream ends after so many of the bytes that were sent.
+    EndsEarly(u64, u64),
     /// It is the reply to this earlier request.
     ReplyTo(String),
     /// It repeats a request, with other values of these headers.

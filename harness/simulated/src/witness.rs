@@ -46,6 +46,8 @@ pub struct Witnessed {
     pub losses: Vec<Loss>,
     /// The threads of nodes that waited for long without a timeout.
     pub blocked: Vec<Blocked>,
+    /// The goroutines that waited for a lock or to send at the last look, if everything is witnessed.
+    pub goroutines: Vec<Blocked>,
     /// The latest lost replies, in order.
     pub replies: Vec<LostReply>,
     /// For each file that nodes have written, by its path in the run's folder: the time and the size after each write.
@@ -132,6 +134,8 @@ pub(crate) struct Witness {
     next_survey: u64,
     /// By the thread's id and the beginning of the wait.
     blocked: BTreeMap<(u32, u64), Blocked>,
+    /// By the id of the process and the stack pointer.
+    goroutines: BTreeMap<(u32, u64), Blocked>,
     writes: BTreeMap<String, Vec<(u64, u64)>>,
     /// The time of the last write to each file, and the size after it, by its name and inode.
     latest: BTreeMap<(String, u64), (u64, u64)>,
@@ -164,12 +168,30 @@ impl Witness {
             };
             self.blocked.entry((thread.id, thread.since)).or_insert_with(blocked).until = kernel.now - BEGIN;
         }
+        symbols.into_iter().for_each(|symbols| self.survey_goroutines(kernel, symbols));
         // Only the waits that last until the end of a run matter.
         if self.blocked.len() > WAITS_MAX {
             self.blocked.retain(|_, blocked| blocked.until == kernel.now - BEGIN);
         }
         self.next_survey = kernel.now + SURVEY_EVERY;
         self.next_survey
+    }
+
+    fn survey_goroutines(&mut self, kernel: &Kernel, symbols: &mut Symbols) {
+        let (earlier, until) = (std::mem::take(&mut self.goroutines), kernel.now - BEGIN);
+        for it in
+            kernel.processes[kernel.places()].iter().filter(|it| it.life == Life::Alive && it.host != HARNESS)
+        {
+            for (sp, call, stack) in symbols.stuck_goroutines(it) {
+                let since =
+                    earlier.get(&(it.id, sp)).filter(|old| old.stack == stack).map_or(until, |old| old.since);
+                let (program, call) =
+                    (String::from_utf8_lossy(it.name.bytes()).into_owned(), call.to_owned());
+                let blocked =
+                    Blocked { host: it.host, process: it.id, program, call, peer: None, since, until, stack };
+                self.goroutines.insert((it.id, sp), blocked);
+            }
+        }
     }
 
     /// A failpoint holds the thread at this place since this time.
@@ -210,7 +232,9 @@ impl Witness {
         replies.sort_by_key(|reply| reply.at);
         let (blocked, writes) = (self.blocked.values().cloned().collect(), self.writes.clone());
         let (cuts, held) = (self.cuts.clone(), self.held.clone());
-        let witnessed = Witnessed { losses: losses.to_vec(), blocked, replies, writes, cuts, held };
+        let goroutines = self.goroutines.values().cloned().collect();
+        let witnessed =
+            Witnessed { losses: losses.to_vec(), blocked, goroutines, replies, writes, cuts, held };
         std::fs::write(dir.join(WITNESS_FILE), serde_json::to_vec(&witnessed)?)
     }
 }

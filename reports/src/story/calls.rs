@@ -51,7 +51,7 @@ pub(crate) fn clauses(calls: &[Call]) -> Vec<String> {
     all
 }
 
-fn deed(Call { verb, peer, serves, file, amount, text, error, .. }: &Call) -> String {
+fn deed(Call { verb, peer, serves, file, amount, offset, text, error, .. }: &Call) -> String {
     let (peer, bytes) = (peer.as_deref().unwrap_or_default(), counted(*amount, "byte"));
     let file = if file == "." { "its data folder".to_owned() } else { format!("`{file}`") };
     let data = match text.is_empty() {
@@ -71,7 +71,10 @@ fn deed(Call { verb, peer, serves, file, amount, text, error, .. }: &Call) -> St
         Verb::Open => ("open", file),
         Verb::Create => ("open", format!("{file} with O_TRUNC")),
         Verb::Read => ("read", format!("{data}from {file}")),
-        Verb::Write => ("write", format!("{data}to {file}")),
+        Verb::Write => (
+            "write",
+            format!("{data}to {file}{}", offset.map(|it| format!(" at offset {it}")).unwrap_or_default()),
+        ),
         Verb::Flush => ("flush", file),
         Verb::Rename => ("rename", format!("{file} to `{text}`")),
         Verb::Remove => ("remove", file),
@@ -93,6 +96,7 @@ fn remark(call: &Call) -> String {
         Some(Remark::NeverRead) => "never read there".to_owned(),
         Some(Remark::ReadAt(time)) => format!("read there at {}", at(*time)),
         Some(Remark::NeverAnswered) => "no reply is ever read".to_owned(),
+        Some(Remark::EndsEarly(got, sent)) => format!("after {got} of the {sent} bytes that were sent"),
         Some(Remark::ReplyTo(request)) => format!("the reply to the earlier “{request}” on this connection"),
         Some(Remark::Repeats(headers)) if headers.is_empty() => "the same again".to_owned(),
         Some(Remark::Repeats(headers)) => format!("again, with another `{}`", headers.join("`, `")),

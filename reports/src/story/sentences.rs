@@ -27,7 +27,7 @@ impl Step {
             Event::Crash { .. } => StepKind::Crash,
             Event::Blocked { .. } => StepKind::Blocked,
             Event::Calls { .. } => StepKind::Calls,
-            Event::OnlyInTwin { .. } => StepKind::Twin,
+            Event::OnlyInTwin { .. } | Event::NeverWith { .. } | Event::NeverAgain { .. } => StepKind::Twin,
         };
         let mut fields = StepFields::default();
         match event.clone() {
@@ -37,6 +37,10 @@ impl Step {
             Event::OnlyInTwin { operation, .. } | Event::MissingRequest { operation, .. } => {
                 fields.operation = Some(operation)
             }
+            Event::NeverWith { operation, call, .. } => {
+                (fields.operation, fields.locations) = (Some(operation), call.locations)
+            }
+            Event::NeverAgain { call, .. } => fields.locations = call.locations,
             _ => {}
         }
         Step { text: sentence(event, node.as_deref()), at_nanos, node, kind, fields }
@@ -125,6 +129,11 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
             let last = optional(last_line, |line| format!(" Its log ends: {}", shorten(line, LINE)));
             format!("{}.{last}", shorten(description, LINE))
         }
+        Event::Blocked { program, call, waited, passing_runs: 0, backtrace, .. } => format!(
+            "From now on, a goroutine of `{program}`{on} is seen to wait in `{call}`, for the remaining {}.{}",
+            duration(*waited),
+            backtrace_sentence(backtrace)
+        ),
         Event::Blocked { program, call, peer, waited, passing_runs, backtrace } => format!(
             "A thread of `{program}`{on} blocks in `{call}`{}, without a timeout, and still waits {} later. No thread \
              ends like that in {passing_runs} passing runs.{}",
@@ -141,6 +150,15 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
                 clauses(calls).join("; ")
             )
         }
+        Event::NeverWith { operation, value, call } => format!(
+            "In the passing twin, {node} now {}. Here no such call ever has {value}, the value of #{operation}.",
+            clauses(std::slice::from_ref(call)).concat()
+        ),
+        Event::NeverAgain { call, in_twin } => format!(
+            "This is the last time that {node} {}. The passing twin has {} like it after this time.",
+            clauses(std::slice::from_ref(call)).concat(),
+            counted(*in_twin, "call")
+        ),
         Event::OnlyInTwin { operation, calls } => format!(
             "In the passing twin, {node} also {}. Here it does not during #{operation}.",
             clauses(calls).join("; ")

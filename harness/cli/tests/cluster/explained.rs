@@ -214,12 +214,13 @@ fn a_value_is_followed() {
     command(dir, 1, &["run", "c.yaml"]);
     let run = only_run(&dir.join("store"));
     let story = command(dir, 0, &["explain", "--time-limit", "1ms", "--export", "out"]).json;
-    let told = texts(&story, "message").join("\n");
-    let (_, rest) = told
-        .split_once("front sends to back on one connection: “reserve ")
-        .unwrap_or_else(|| panic!("{story}"));
+    let told = ["calls", "message", "twin"].map(|kind| texts(&story, kind)).concat().join("\n");
+    let (_, rest) = told.split_once("; sends “reserve ").unwrap_or_else(|| panic!("{story}"));
     let (number, rest) = rest.split_once(' ').expect("a number");
-    assert!(rest.starts_with(&format!("{}” (the reply never arrives)", "*".repeat(SECRET.len()))), "{told}");
+    assert!(
+        rest.starts_with(&format!("{}” to back (no reply is ever read)", "*".repeat(SECRET.len()))),
+        "{told}"
+    );
     assert!(
         texts(&story, "operation").iter().any(|text| text.contains(&format!("add({number})"))),
         "{story}"
@@ -236,6 +237,7 @@ fn a_value_is_followed() {
         .output()
         .expect("grep");
     assert_eq!(String::from_utf8_lossy(&found.stdout), "");
+    assert!(told.contains(&format!("In the passing twin, front also sends “confirm {number} ")), "{told}");
     assert!(!run.join("smallest/traffic.txt").exists());
     assert_eq!(command(&dir.join("out"), 0, &["run", "smallest.yaml"]).json["valid"], false);
 }

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use squall_facts::activity::{Action, Verb};
 use squall_facts::story::{Call, Remark};
+use squall_history::Op;
 use squall_reports::text::shorten;
 
 use super::exchanges::gist;
 use super::tell::Teller;
-use super::trails::{Trail, Trails};
+use super::trails::{MARK_MIN, Trail, Trails, marks, words};
 use crate::run::logs::{mix, readable, template};
 
 /// The characters of a call's data, and of a line of a log.
@@ -62,6 +63,10 @@ impl Trails {
         others.filter_map(|it| self.operation(it)).collect()
     }
 
+    pub fn has(&self, index: usize, word: &str) -> bool {
+        words(&self.action(index).text).any(|it| it == word)
+    }
+
     pub fn operation(&self, index: usize) -> Option<u32> {
         if let Trail::Operation(number) = self.trails[index] { Some(number) } else { None }
     }
@@ -71,7 +76,18 @@ impl Trails {
         if action.verb == Verb::Stall {
             return Some(Remark::Meanwhile(self.meanwhile(index).into_iter().take(MEANWHILE).collect()));
         }
-        let socket = action.socket.filter(|_| action.amount > 0)?;
+        let socket = action.socket?;
+        if action.amount == 0 {
+            let sum = |end, verb| {
+                self.activity.actions[..index]
+                    .iter()
+                    .filter(|it| (it.socket, it.verb) == (Some(end), verb))
+                    .map(|it| it.amount)
+                    .sum()
+            };
+            let (got, sent) = (sum(socket, Verb::Receive), sum(socket.other_end(), Verb::Send));
+            return (action.verb == Verb::Receive && got < sent).then_some(Remark::EndsEarly(got, sent));
+        }
         let sends = |trail| {
             self.along(trail)
                 .take_while(|it| *it < index)
@@ -118,9 +134,17 @@ impl Trails {
 }
 
 impl Teller<'_> {
+    /// A long value that only this operation has.
+    pub(super) fn mark(&self, op: &Op<'_>) -> Option<String> {
+        marks(self.history)
+            .into_iter()
+            .find_map(|(word, of)| (of == op.index && word.len() >= MARK_MIN).then_some(word))
+    }
+
     /// An action of this run or of its twin, without a remark.
     pub(super) fn call(&self, of: &Trails, index: usize) -> Call {
-        let Action { at, verb, socket, file, amount, text, error, stack, .. } = of.action(index).clone();
+        let Action { at, verb, socket, file, amount, offset, text, error, stack, .. } =
+            of.action(index).clone();
         // The sender's text also names prepared statements.
         let sent = of
             .senders
@@ -142,6 +166,7 @@ impl Teller<'_> {
             serves,
             file,
             amount,
+            offset,
             text,
             error,
             locations,

@@ -51,7 +51,7 @@ pub(super) struct Episodes<'a> {
     /// The kinds of the twin's actions.
     usual: Option<BTreeSet<u64>>,
     operations: BTreeSet<u32>,
-    /// The last actions before a fault has ended or held their process, and the writes to files that have lost data.
+    /// The last actions before a fault has ended or held their process, the writes to files that have lost data, and a copy of the anomaly's value.
     at_risk: BTreeSet<usize>,
 }
 
@@ -67,6 +67,10 @@ impl Episodes<'_> {
 
     fn is_of_anomaly(&self, index: usize) -> bool {
         self.trails.operation(index).is_some_and(|it| self.operations.contains(&it))
+    }
+
+    pub fn has_line(&self, index: usize) -> bool {
+        self.trails.activity.stacks[self.trails.action(index).stack].iter().any(|it| it.line.is_some())
     }
 
     pub fn weight(&self, index: usize) -> Weight {
@@ -88,6 +92,7 @@ impl Episodes<'_> {
             Verb::Close | Verb::TimeOut | Verb::Receive if action.amount == 0 && (serves || !is_new) => {
                 Weight::Nothing
             }
+            Verb::Connect if action.error.is_none() => Weight::Nothing,
             Verb::Exit if !is_new => Weight::Nothing,
             Verb::Log if is_opaque => Weight::Nothing,
             Verb::Send | Verb::Receive if is_opaque => Weight::Routine,
@@ -134,10 +139,7 @@ impl Episodes<'_> {
 
     /// Its most telling call: the first of the heaviest that has a line.
     fn key(&self, episode: &[usize]) -> (Weight, bool, Reverse<usize>) {
-        let has_line = |it: usize| {
-            self.trails.activity.stacks[self.trails.action(it).stack].iter().any(|it| it.line.is_some())
-        };
-        episode.iter().map(|it| (self.weight(*it), has_line(*it), Reverse(*it))).max().unwrap_or((
+        episode.iter().map(|it| (self.weight(*it), self.has_line(*it), Reverse(*it))).max().unwrap_or((
             Weight::Nothing,
             false,
             Reverse(0),
@@ -194,7 +196,7 @@ impl Episodes<'_> {
             all.iter().filter(|it| !self.is_of_anomaly(it[0]) && self.trails.action(it[0]).host != CLIENTS),
         );
         others.retain(|it| {
-            self.trails.action(it[it.len() - 1]).at >= from || self.at_risk.contains(&it[it.len() - 1])
+            self.trails.action(it[it.len() - 1]).at >= from || it.iter().any(|it| self.at_risk.contains(it))
         });
         others.sort_by_cached_key(|it| Reverse(self.key(it)));
         let is_news = |episode: &&Episode| {
@@ -249,6 +251,16 @@ impl Teller<'_> {
         let all = episodes.all(self.until);
         let mut told = episodes.of_operations(&all, ops);
         told.extend(episodes.others(&all, &told, self.trouble_begins()));
+        // If no operation shows the anomaly, the last answer before it may.
+        let answers = |it: &&Episode| {
+            it.iter().any(|it| {
+                episodes.is_only_here(*it)
+                    && trails.action(*it).socket.is_some_and(|it| it.hosts[1] == CLIENTS)
+            })
+        };
+        told.extend(
+            all.iter().rfind(answers).filter(|it| ops.is_empty() && episodes.key(it).1 && !told.contains(it)),
+        );
         let decisive =
             told.iter().map(|it| episodes.key(it)).max().filter(|(weight, ..)| *weight > Weight::Work);
         for episode in told {
@@ -266,7 +278,9 @@ impl Teller<'_> {
             self.facts.push((if weight > Weight::Work { Rank::Evidence } else { Rank::Reaction }, step));
         }
         let difference = ops.iter().find_map(|op| self.difference(&episodes, op));
-        self.facts.extend(difference.map(|step| (Rank::Reaction, step)));
+        let difference = difference.or_else(|| ops.iter().find_map(|op| self.never_with(&episodes, op)));
+        let absent = difference.into_iter().chain(self.never_again(&episodes));
+        self.facts.extend(absent.map(|step| (Rank::Reaction, step)));
     }
 
     /// Lets an operation's own step stand for one that has only its request and its answer, and says whether it does.
@@ -295,6 +309,17 @@ impl Teller<'_> {
         episodes.shortened(episode).into_iter().map(call).collect()
     }
 
+    /// The first write of an operation's value that is not for that operation, as to a snapshot.
+    fn copied(&self, trails: &Trails, op: &Op<'_>) -> Option<usize> {
+        let value = self.mark(op)?;
+        let is_copy = |it: &usize| {
+            trails.action(*it).verb == Verb::Write
+                && trails.operation(*it) != Some(op.index)
+                && trails.has(*it, &value)
+        };
+        (0..trails.trails.len()).find(is_copy)
+    }
+
     fn at_risk(&self, trails: &Trails, ops: &[Op<'_>]) -> BTreeSet<usize> {
         let actions = &trails.activity.actions;
         let last_before = |(at, host): (u64, u8)| {
@@ -311,7 +336,14 @@ impl Teller<'_> {
                 && later.flat_map(|it| &it.files).any(|it| [&action.file, &action.text].contains(&&it.name))
         };
         let lost = ops.iter().flat_map(|op| trails.along(Trail::Operation(op.index))).filter(is_lost);
-        self.witnessed.held.iter().map(|it| (it.at, it.host)).filter_map(last_before).chain(lost).collect()
+        self.witnessed
+            .held
+            .iter()
+            .map(|it| (it.at, it.host))
+            .filter_map(last_before)
+            .chain(lost)
+            .chain(ops.first().and_then(|op| self.copied(trails, op)))
+            .collect()
     }
 }
 

@@ -48,7 +48,12 @@ pub(super) fn gist(text: &str) -> String {
     if let Some((first, rest)) = text.split_once("  ").filter(|(first, _)| first.contains("HTTP/1.")) {
         let body = rest.split_once("    ").map_or("", |(_, body)| body);
         let first = first.split(' ').filter(|word| !word.starts_with("HTTP/1."));
-        return Vec::from_iter(first.chain(body.split_whitespace())).join(" ");
+        let is_chunked = rest[..rest.len() - body.len()].contains(": chunked");
+        let is_size = |nth: usize, line: &str| {
+            is_chunked && nth.is_multiple_of(2) && u32::from_str_radix(line.trim(), 16).is_ok()
+        };
+        let lines = body.split("  ").enumerate().filter(|(nth, line)| !is_size(*nth, line));
+        return Vec::from_iter(first.chain(lines.flat_map(|(_, line)| line.split_whitespace()))).join(" ");
     }
     let is_length =
         |word: &str| word.starts_with(['$', '*']) && word[1..].bytes().all(|it| it.is_ascii_digit());
@@ -239,6 +244,7 @@ mod tests {
     fn frames_are_left_out() {
         assert_eq!(gist("*3  $4  SADD  $6  events  $1  7"), "SADD events 7");
         assert_eq!(gist("PUT /a HTTP/1.1  host: n1  content-length: 7    {\"v\":1}"), "PUT /a {\"v\":1}");
+        assert_eq!(gist("HTTP/1.1 200 OK  Transfer-Encoding: chunked    2  31  0"), "200 OK 31");
         assert_eq!(gist("HTTP/1.0 409 Conflict  set-cookie: a"), "409 Conflict");
         assert_eq!(gist("Q    update t set a = a - 1"), "update t set a = a - 1");
     }

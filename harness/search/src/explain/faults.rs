@@ -143,7 +143,15 @@ impl Teller<'_> {
                 Some(left) => SizeBefore::LeftByPowerLoss(left),
                 None => SizeBefore::Written { size: *before, at: written },
             };
-            if at <= self.until && history.notes.iter().any(ended) && told.insert(*host) {
+            let mut steps =
+                self.facts.iter().map(|(_, it)| it).filter(|it| it.at_nanos.abs_diff(at) < 50 * SAME_MOMENT);
+            let is_in_calls = steps.any(|it| {
+                it.fields
+                    .calls
+                    .iter()
+                    .any(|it| it.file == name && it.locations.iter().any(|it| it.line.is_some()))
+            });
+            if at <= self.until && !is_in_calls && history.notes.iter().any(ended) && told.insert(*host) {
                 let cut = Event::Cut { file: name.to_owned(), size: *size, before: had };
                 self.add(
                     if told.len() <= 2 { Rank::Reaction } else { Rank::Repetition },

@@ -9,6 +9,7 @@ use squall_history::{History, Op, Outcome, Value};
 use squall_reports::text::{counted, operation, shorten, value};
 
 use super::tell::Teller;
+use super::trails::{MARK_MIN, marks, words};
 use crate::run::logs::template;
 
 /// The number of an anomaly's operations that are told.
@@ -260,6 +261,15 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
 impl Teller<'_> {
     pub(super) fn operations(&mut self, anomaly: &Anomaly) {
         let (history, mut ops) = (self.history, decisive(self.history, anomaly));
+        if ops.is_empty() && anomaly.signature.starts_with("properties/") {
+            // The message of a property may have values instead of operations.
+            let marks = marks(history);
+            let mut named = Vec::from_iter(
+                words(&anomaly.explanation).filter(|it| it.len() >= MARK_MIN).filter_map(|it| marks.get(it)),
+            );
+            named.dedup();
+            ops.extend(named.into_iter().take(ALIKE).map(|it| history.op(*it as usize)));
+        }
         ops.extend(writers(history, &ops));
         let numbers = numbers(&anomaly.explanation);
         for (number, op) in ops.iter().chain(&context(history, &ops, &numbers)).enumerate() {
@@ -288,7 +298,9 @@ impl Teller<'_> {
         self.episodes(&ops);
         ops.sort_by_key(|op| op.index);
         self.exchanges(&ops);
-        self.refusals(&ops);
+        if self.located().is_none() {
+            self.refusals(&ops);
+        }
         if let Some((at, text)) = aftermath(history, &ops) {
             self.add(Rank::Reaction, at, None, &Event::Aftermath(text));
         }

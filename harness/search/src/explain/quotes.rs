@@ -38,12 +38,8 @@ impl Teller<'_> {
         let room = (Story::STEPS_MAX - 1)
             .saturating_sub(self.facts.iter().filter(|(rank, _)| *rank <= Rank::Context).count());
         // Once calls show a cause in the code, lines are only background, and those of that node are among its calls.
-        let located = self
-            .facts
-            .iter()
-            .map(|(_, it)| it)
-            .find(|it| it.fields.decisive && it.fields.locations.iter().any(|it| it.line.is_some()));
-        let (located, room) = located.map_or((None, room.clamp(STEPS.1, STEPS.0)), |it| (it.node.clone(), 1));
+        let (located, room) =
+            self.located().map_or((None, room.clamp(STEPS.1, STEPS.0)), |it| (it.node.clone(), 1));
         let mut chosen: Vec<Quote> = Vec::new();
         let worthy = self
             .worth_quoting(dir, siblings, anomaly)

@@ -25,6 +25,8 @@ use crate::run::times::{start_of, time_of};
 
 /// The characters of the anomaly's explanation.
 const EXPLANATION: usize = 500;
+/// A goroutine is stuck if it waits for so many nanoseconds.
+const STUCK: u64 = 2_000_000_000;
 /// The engine notes a fault at most this many nanoseconds after the simulator has carried it out.
 pub(super) const SAME_MOMENT: u64 = 2_000_000;
 
@@ -80,8 +82,8 @@ pub(super) fn steps(
     };
     teller.faults();
     teller.losses();
-    teller.cuts();
     teller.operations(anomaly);
+    teller.cuts();
     if !teller.has_told_loss {
         teller.lost_replies();
     }
@@ -161,6 +163,14 @@ impl Teller<'_> {
         self.node(host).unwrap_or("a client").to_owned()
     }
 
+    /// The decisive step, if it has a line of code.
+    pub fn located(&self) -> Option<&Step> {
+        self.facts
+            .iter()
+            .map(|(_, it)| it)
+            .find(|it| it.fields.decisive && it.fields.locations.iter().any(|it| it.line.is_some()))
+    }
+
     /// When the first fault begins, or else the first operation.
     pub fn trouble_begins(&self) -> u64 {
         let first = windows(self.history).first().map(|window| window.from());
@@ -232,14 +242,25 @@ impl Teller<'_> {
         // So are those that wait for their next connection.
         waits.retain(|it| !["accept", "epoll"].iter().any(|call| it.call.starts_with(call)));
         waits.sort_by_key(|it| (it.stack.is_empty(), it.since));
-        for wait in waits.into_iter().filter(|it| told.insert((it.host, of_wait(it), &it.stack))).take(2) {
+        let is_stuck = |it: &&Blocked| {
+            it.until - it.since >= STUCK && self.since_origin(it.since) >= self.trouble_begins()
+        };
+        let mut goroutines = Vec::from_iter(witnessed.goroutines.iter().filter(is_stuck));
+        goroutines.sort_by_key(|it| (it.since, std::cmp::Reverse(it.stack.len())));
+        let all = goroutines
+            .into_iter()
+            .map(|it| (it, 0))
+            .chain(waits.into_iter().map(|it| (it, siblings.passing.runs)));
+        for (wait, passing_runs) in
+            all.filter(|(it, _)| told.insert((it.host, of_wait(it), &it.stack))).take(3)
+        {
             let (node, since) = (self.host(wait.host), self.since_origin(wait.since));
             let blocked = Event::Blocked {
                 program: wait.program.clone(),
                 call: wait.call.clone(),
                 peer: wait.peer.map(|(host, port)| (self.host(host), port)),
                 waited: wait.until - wait.since,
-                passing_runs: siblings.passing.runs,
+                passing_runs,
                 backtrace: self.code.locations(&wait.stack),
             };
             self.add(Rank::Evidence, since, Some(node), &blocked);

@@ -15,6 +15,8 @@ pub(super) const CLIENTS: u8 = 255;
 /// A thread that was idle for so many nanoseconds begins something new, and one that wakes up so soon was woken by another.
 const IDLE: u64 = 5_000_000;
 const HAND_OVER: u64 = 2_000_000;
+/// A shorter word can be anything, and not only an operation's value.
+pub(super) const MARK_MIN: usize = 4;
 /// An operation without an end counts as open for so long.
 const OPEN_MAX: u64 = 10_000_000_000;
 
@@ -124,10 +126,15 @@ impl Follower<'_> {
         let (request, latest) = connection.map_or((None, None), |it| (it.request, it.latest));
         let [own, neighbour] =
             [Some(action.task), None].map(|task| self.latest.get(&(action.process, task)).copied());
+        let is_work = action.verb == Verb::Write
+            || action.verb == Verb::Send && action.socket.is_some_and(|it| !it.serves());
+        if let marked @ Some(_) = is_work.then(|| self.by_value(action, MARK_MIN)).flatten() {
+            return marked;
+        }
         match (action.verb, action.socket.is_some_and(Socket::serves)) {
             (Verb::Receive, true) if action.amount > 0 => of(sender),
             (Verb::Receive | Verb::TimeOut, false) => {
-                open(sender).or(open(request)).or(of(sender.or(request)))
+                open(sender).or(open(request)).or(of(sender.or(request).or(within(IDLE, latest))))
             }
             (Verb::Receive | Verb::TimeOut, true) => of(request),
             (Verb::Close, _) => of(request.or(within(IDLE, latest))),
@@ -135,24 +142,31 @@ impl Follower<'_> {
                 of(request.or(latest))
             }
             (Verb::Send, true) if request.is_some() => of(within(HAND_OVER, own).or(request)),
+            // An event loop sends once it is connected, and has done other things meanwhile.
+            (Verb::Send, false)
+                if latest.is_some_and(|it| self.actions[it].verb == Verb::Connect)
+                    && open(latest).is_some() =>
+            {
+                of(latest)
+            }
             (Verb::Stall, _) => open(own),
             (Verb::Exit | Verb::Crash, _) => open(own).or(of(within(10 * IDLE, own))),
-            _ => (open(own).or_else(|| self.by_value(action)))
+            _ => (open(own).or_else(|| self.by_value(action, 1)))
                 .or(open(within(HAND_OVER, neighbour)))
                 .or(of(within(IDLE, own))),
         }
     }
 
-    /// The one operation whose mark the action's data has.
-    fn by_value(&self, action: &Action) -> Option<Trail> {
+    /// The one operation whose mark the action's data has, of those with at least so many characters.
+    fn by_value(&self, action: &Action, least: usize) -> Option<Trail> {
         let text = gist(&action.text);
         let is_meant = |word: &str, op: Op<'_>| {
             // A short number can be anything, except right after its operation.
             op.start <= action.at
-                && (word.len() > 3
+                && (word.len() >= MARK_MIN
                     || action.verb != Verb::Log && action.at < op.end.saturating_add(OPEN_MAX / 10))
         };
-        let mut found = words(&text).filter_map(|word| {
+        let mut found = words(&text).filter(|it| it.len() >= least).filter_map(|word| {
             self.marks.get(word).filter(|it| is_meant(word, self.history.op(**it as usize)))
         });
         let first = found.next()?;
@@ -181,9 +195,14 @@ impl Follower<'_> {
     }
 }
 
+/// The words of a text, and the long numbers with which they end, as in `order-10007`.
 pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric() && !"_.-$*%".contains(c))
         .map(|it| it.trim_end_matches('.'))
+        .flat_map(|word| {
+            let number = word.trim_start_matches(|c: char| c.is_ascii_alphabetic() || "_-".contains(c));
+            [word].into_iter().chain((MARK_MIN..word.len()).contains(&number.len()).then_some(number))
+        })
 }
 
 fn word(value: &Value) -> Option<String> {
@@ -205,6 +224,11 @@ pub(super) fn marks(history: &History) -> BTreeMap<String, u32> {
     all.into_iter().filter_map(|(word, index)| Some((word, index?))).collect()
 }
 
+/// How far a time within an operation is from its nearer end.
+fn distance(op: &Op<'_>, at: u64) -> u64 {
+    (at - op.start).min((op.end - at).saturating_add(HAND_OVER))
+}
+
 fn covers(op: &Op<'_>, at: u64) -> bool {
     (op.start..=if op.end == u64::MAX { op.start + OPEN_MAX } else { op.end }).contains(&at)
 }
@@ -223,7 +247,7 @@ fn requests(actions: &[Action], history: &History) -> BTreeMap<usize, u32> {
         *totals.entry(action.socket).or_default() += u64::from(open.is_empty());
         for op in &open {
             let (count, closeness) = votes.entry((action.socket, op.process)).or_default();
-            (*count, *closeness) = (*count + 1, *closeness - (action.at - op.start) as i64);
+            (*count, *closeness) = (*count + 1, *closeness - distance(op, action.at) as i64);
         }
         choices.push((index, action, open.clone()));
     }
@@ -236,9 +260,12 @@ fn requests(actions: &[Action], history: &History) -> BTreeMap<usize, u32> {
                 .filter(|own| words(&text).any(|it| it == own))
                 .count()
         };
-        let op = open.into_iter().max_by_key(|op| (named(op), votes[&(action.socket, op.process)]))?;
+        let op = open.iter().max_by_key(|op| (named(op), votes[&(action.socket, op.process)]))?;
+        let claim = |op: &Op<'_>| (named(op), votes[&(action.socket, op.process)].0);
+        let is_clear =
+            distance(op, action.at) < IDLE || open.iter().filter(|it| claim(it) == claim(op)).count() == 1;
         // A connection of probes also has requests while no operation is open.
-        (has_program || totals[&action.socket] == 0).then_some((index, op.index))
+        (is_clear && (has_program || totals[&action.socket] == 0)).then_some((index, op.index))
     };
     choices.into_iter().filter_map(choose).collect()
 }

@@ -1,10 +1,10 @@
 //! The passing twin: a run with the same campaign and seed that lacks the anomaly, and where the two part.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use squall_campaign::internal::remove_tree;
 use squall_checkers::run::{Window, windows};
-use squall_facts::activity::Verb;
+use squall_facts::activity::{Action, Verb};
 use squall_facts::story::Event;
 use squall_history::{History, Op, Outcome};
 use squall_reports::internal::Step;
@@ -12,16 +12,22 @@ use squall_reports::text::at;
 use squall_simulated::internal::{Witnessed, take_activity};
 
 use super::episodes::{CALLS, Episodes, Weight};
+use super::exchanges::gist;
 use super::faults::event;
 use super::tell::Teller;
 use super::trails::{CLIENTS, Trail, Trails};
 use crate::experiment::{Failure, Lab, Plans, with_only};
-use crate::run::logs::lines;
+use crate::run::logs::{lines, template};
 use crate::run::stored::{findings, history};
 use crate::run::times::origin;
 
 /// The number of other timings that are tried if no fault makes the difference.
 const BRANCHES: u64 = 4;
+/// A text is all of its call's data if at most so many bytes are missing.
+const FRAMING: u64 = 4;
+/// A call has stopped if the twin has so many more, and its node is active so many nanoseconds later.
+const REGULAR: usize = 4;
+const QUIET: u64 = 1_000_000_000;
 
 pub(super) struct Twin {
     /// How it differs, in words.
@@ -82,7 +88,78 @@ pub(super) async fn find(
     Ok(None)
 }
 
+/// Whether a node changes a file with it, or asks another.
+fn is_work(action: &Action) -> bool {
+    action.host != CLIENTS
+        && match action.verb {
+            Verb::Send => action.socket.is_some_and(|it| !it.serves()) && !action.text.is_empty(),
+            verb => matches!(verb, Verb::Write | Verb::Flush | Verb::Rename | Verb::Remove),
+        }
+}
+
 impl Teller<'_> {
+    /// The twin's first call with an operation's value that this run never makes with it.
+    pub(super) fn never_with(&self, episodes: &Episodes<'_>, op: &Op<'_>) -> Option<Step> {
+        let (there, here, value) = (&self.twin?.trails, episodes.trails, self.mark(op)?);
+        let is_lacking = |theirs: &Action| {
+            let goal = |it: &Action| (it.host, it.verb, it.socket.map(|it| it.hosts), template(&it.file));
+            let mut alike = (0..here.trails.len()).filter(|it| goal(here.action(*it)) == goal(theirs));
+            alike.all(|it| {
+                !here.has(it, &value) && here.action(it).amount <= here.action(it).text.len() as u64 + FRAMING
+            })
+        };
+        let mut with_value = (0..there.trails.len())
+            .filter(|it| is_work(there.action(*it)) && there.has(*it, &value))
+            .take(CALLS);
+        let index = with_value.find(|it| is_lacking(there.action(*it)))?;
+        let (action, call) = (there.action(index), self.call(there, index));
+        Some(Step::of(
+            &Event::NeverWith { operation: op.index, value, call },
+            action.at,
+            Some(self.host(action.host)),
+        ))
+    }
+
+    /// The regular call that a node stops making, although it lives and the twin goes on with it.
+    pub(super) fn never_again(&self, episodes: &Episodes<'_>) -> Option<Step> {
+        let (there, here) = (&self.twin?.trails, episodes.trails);
+        let healed = windows(self.history).iter().map(Window::to).max()?;
+        let goal = |it: &Action| {
+            (
+                it.verb,
+                it.socket.map(|it| it.ports[1]),
+                template(&it.file),
+                it.socket.map(|_| template(gist(&it.text).split(' ').next().unwrap_or_default())),
+            )
+        };
+        let own = (0..here.trails.len()).filter(|it| is_work(here.action(*it)));
+        let lasts = BTreeMap::from_iter(own.map(|it| (goal(here.action(it)), it)));
+        let later = |index: usize, from: u64| {
+            there
+                .activity
+                .actions
+                .iter()
+                .filter(|it| it.at > from && is_work(it) && goal(it) == goal(here.action(index)))
+                .count()
+        };
+        let has_stopped = |it: &usize| {
+            let last = here.action(*it);
+            let lives = here
+                .activity
+                .actions
+                .iter()
+                .any(|it| it.host == last.host && it.at > healed.max(last.at) + QUIET);
+            episodes.has_line(*it) && lives && later(*it, healed.max(last.at)) >= REGULAR
+        };
+        let index = lasts.into_values().filter(has_stopped).min()?;
+        let (action, call) = (here.action(index), self.call(here, index));
+        Some(Step::of(
+            &Event::NeverAgain { call, in_twin: later(index, action.at) as u64 },
+            action.at,
+            Some(self.host(action.host)),
+        ))
+    }
+
     /// What a node changes or asks for during this operation only in the twin.
     pub(super) fn difference(&self, episodes: &Episodes<'_>, op: &Op<'_>) -> Option<Step> {
         let (Twin { history, trails: there, .. }, here) = (self.twin?, episodes.trails);
@@ -100,12 +177,7 @@ impl Teller<'_> {
         );
         let is_missing = |it: &&usize| {
             let action = there.action(**it);
-            let is_work = match action.verb {
-                Verb::Send => action.socket.is_some_and(|it| !it.serves()) && !action.text.is_empty(),
-                verb => matches!(verb, Verb::Write | Verb::Flush | Verb::Rename | Verb::Remove),
-            };
-            is_work
-                && action.host != CLIENTS
+            is_work(action)
                 && !done.contains(&there.kind(**it))
                 && own.iter().any(|it| here.action(*it).host == action.host)
         };

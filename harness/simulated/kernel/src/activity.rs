@@ -2,7 +2,7 @@
 
 use crate::address::HARNESS;
 use crate::arch::{FRAME_POINTER, GOROUTINE, Registers, STACK_POINTER};
-use crate::file::Kind;
+
 use crate::{Call, Kernel, errno, numbers as nr};
 
 const SIGABRT: u64 = 6;
@@ -67,11 +67,12 @@ impl Kernel {
         }
     }
 
-    /// The hosts and ports of the running process's TCP connection, its own first. The proxy's have none.
+    /// The hosts and ports of the running process's connected socket, its own first. The proxy's have none.
     #[doc(hidden)]
     pub fn ends_of(&self, descriptor: u64) -> Option<([u8; 2], [u16; 2])> {
         let file = &self.files[self.file(descriptor)];
-        let is_own = file.kind == Kind::Stream && !file.is_unix() && !file.end.is_of_proxy;
+        let is_own =
+            self.file(descriptor) != 0 && file.remote.port != 0 && !file.is_unix() && !file.end.is_of_proxy;
         let peer = is_own.then(|| self.addresses.host_of(file.remote.ip, file.host))??;
         Some(([file.host, peer], [file.local.port, file.remote.port]))
     }
@@ -95,7 +96,7 @@ impl Kernel {
             | nr::SENDTO
             | nr::SENDMSG => is_node && self.file(descriptor) == 0 || self.ends_of(descriptor).is_some(),
             nr::POLL | nr::PPOLL => result == 0 && call.args[1] == 1 && has_waited,
-            nr::CONNECT => is_node && result < 0 && result != errno::EINPROGRESS,
+            nr::CONNECT => is_node,
             nr::CLOSE
             | nr::OPEN
             | nr::OPENAT

@@ -35,6 +35,9 @@ impl Caller<'_> {
         let action = match call.number {
             nr::CLOSE => plain(Verb::Close),
             nr::CONNECT if self.memory.number(b, 2)? == libc::AF_UNIX as u64 => return None,
+            nr::CONNECT if result == 0 || result == -i64::from(libc::EINPROGRESS) => {
+                Action { socket: Some(self.socket(a)?), error: None, ..plain(Verb::Connect) }
+            }
             nr::CONNECT => Action {
                 amount: (self.memory.number(b + 2, 2)? as u16).swap_bytes().into(),
                 ..plain(Verb::Connect)
@@ -64,7 +67,8 @@ impl Caller<'_> {
                     None => on_file(if reads { Verb::Read } else { Verb::Write }, self.file(a)?),
                 };
                 let data = (action.verb != Verb::Read).then(|| self.data(call, moved.min(HEAD))).flatten();
-                return Some((Action { amount: moved, ..action }, data.unwrap_or_default()));
+                let offset = matches!(number, nr::PWRITE64 | nr::PWRITEV).then_some(d);
+                return Some((Action { amount: moved, offset, ..action }, data.unwrap_or_default()));
             }
         };
         Some((action, Vec::new()))

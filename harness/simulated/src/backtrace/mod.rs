@@ -81,6 +81,20 @@ impl Symbols {
         names
     }
 
+    /// The goroutines that wait for a lock or to send, each with its stack pointer, that function, and its frames.
+    pub fn stuck_goroutines(&mut self, process: &Process) -> Vec<(u64, &'static str, Vec<Location>)> {
+        let (binaries, memory) = (&mut self.binaries, &Memory::of(process.real));
+        let Some(program) = self.programs.get_mut(&process.id) else { return Vec::new() };
+        let waiting = program.goroutines(binaries).map(|list| go::waiting(memory, list)).unwrap_or_default();
+        let stuck = |first: StackFrame| {
+            let frames = binaries.unwind(program, memory, first);
+            let (_, name) =
+                go::WAITS.into_iter().find(|(function, _)| binaries.is_in(program, &frames, function))?;
+            Some((first.sp, name, frames.iter().flat_map(|it| program.native(binaries, it.pc)).collect()))
+        };
+        waiting.into_iter().filter_map(stuck).collect()
+    }
+
     /// The process has become another program.
     pub fn forget(&mut self, process: &Process) {
         self.programs.remove(&process.id);
@@ -145,6 +159,13 @@ impl Program {
         true
     }
 
+    /// The address of Go's list of goroutines.
+    fn goroutines(&self, binaries: &mut Binaries) -> Option<u64> {
+        let Mapping { file, base, .. } = self.mappings.iter().find(|it| it.file.1 != 0)?;
+        let binary = binaries.get(file)?;
+        binary.goroutines?.checked_add(base.checked_sub(binary.base()?)?)
+    }
+
     /// If these frames send a request for Go's client of HTTP: those of its caller, provided that all its callers have the same.
     fn http_caller(
         &mut self,
@@ -152,10 +173,7 @@ impl Program {
         memory: &Memory,
         frames: &[StackFrame],
     ) -> Option<Vec<Location>> {
-        let pc = frames.first()?.pc;
-        let list = binaries
-            .code(self, pc)
-            .and_then(|(of, at)| of.goroutines?.checked_add((pc - 1).checked_sub(at)?))?;
+        let list = self.goroutines(binaries)?;
         let mut all = Vec::new();
         for first in binaries.is_in(self, frames, go::HTTP_CLIENT[0]).then(|| go::waiting(memory, list))? {
             let frames = binaries.unwind(self, memory, first);

@@ -140,6 +140,10 @@ impl Heap<'_> {
 
 /// The name of the function whose parameters follow this text.
 fn declared_name(before: &str) -> String {
+    // After a question mark, a colon gives no name.
+    if before.rsplit('\n').next().is_some_and(|line| line.contains('?')) {
+        return String::new();
+    }
     let before = [" function", " async", "=", ":"]
         .iter()
         .fold(before, |text, end| text.trim_end_matches(' ').trim_end_matches(end));
@@ -155,7 +159,7 @@ mod tests {
         for named in ["async function save", "const save = ", "{ save: async function ", "}\n  async save"] {
             assert_eq!(super::declared_name(named), "save", "{named}");
         }
-        for nameless in ["on('end', ", "then(function ", "return ", "// save\n", ""] {
+        for nameless in ["on('end', ", "then(function ", "return ", "a ? save : ", "// save\n", ""] {
             assert_eq!(super::declared_name(nameless), "", "{nameless}");
         }
     }

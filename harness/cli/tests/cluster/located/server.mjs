@@ -13,4 +13,8 @@ const serve = (peer, data) => {
   peer.end(`ok${fs.readFileSync("numbers")}`);
 };
 
-net.createServer((peer) => peer.on("error", () => {}).on("data", (data) => serve(peer, data))).listen(7000);
+net
+  .createServer((peer) =>
+    peer.on("error", () => {}).on("data", (data) => serve(peer, data)),
+  )
+  .listen(7000);

@@ -9,7 +9,10 @@ def store(file, data):
 
 
 def serve():
-    with socket.create_server(("0.0.0.0", 7000)) as listener, open("numbers", "ab+", buffering=0) as file:
+    with (
+        socket.create_server(("0.0.0.0", 7000)) as listener,
+        open("numbers", "ab+", buffering=0) as file,
+    ):
         while True:
             with listener.accept()[0] as peer:
                 if data := peer.recv(99):

@@ -14,7 +14,7 @@ use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection, Stop};
 
 use crate::background::{Background, sleep};
-use crate::held::held;
+use crate::held::{held, told};
 use crate::restarts::counts;
 use crate::validate::Validate;
 use crate::victims::{Victims, aimed, counted, draw, field, names, resolve};
@@ -135,7 +135,7 @@ impl Fault for OomKill {
             let effective = children.len() + ended > 0;
             let whole = (ended > 0 || !effective).then(|| counted(ended, "whole program"));
             let victims = Vec::from_iter(children.into_iter().chain(whole)).join(" and ");
-            Ok(Evidence { effective, description: format!("killed {victims}"), measured })
+            Ok(told(effective, format!("killed {victims}"), measured))
         }))
     }
 }

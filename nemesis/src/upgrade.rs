@@ -2,20 +2,22 @@
 //! configuration, once the previous node is ready. The nodes are spread over the
 //! fault, so that both versions serve side by side. The upgrade is not undone.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
-use squall_engine::protocol::{Evidence, Fault, Injected, Target};
+use serde_json::{Map, Value as Json, json};
+use squall_engine::protocol::{Evidence, Fault, Injected, Target, merged};
 use squall_engine::seed::Rng;
 use squall_engine::{Error, Injection};
 use squall_facts::UNTESTED;
 use squall_facts::notes::warning;
 
 use crate::background::{Background, sleep};
+use crate::held::told;
 use crate::restarts::{counts, serves};
 use crate::validate::Validate;
 use crate::victims::{Victims, counted, draw, names, resolve};
@@ -74,10 +76,17 @@ impl Fault for Upgrade {
         let (on, these, to) = (on.clone(), nodes.clone(), Json::Object(self.to.clone()));
         Ok(Background::start(nodes, description, |stop| async move {
             let (mut started, mut served) = (0, 0);
-            let changes = |node: &usize| {
-                upgraded.programs(*node, &on.deployment.layout) != on.deployment.programs(*node)
-            };
-            let mut left = Vec::from_iter(these.iter().copied().filter(changes));
+            let mut programs = BTreeMap::new();
+            for &node in &these {
+                // An upgrade builds on the earlier ones of its node.
+                let options = merged(&on.deployment.upgrade_options(Some(node), &json!({})), &to);
+                let own = if options == to { None } else { on.deployment.target.upgraded(&options)? };
+                programs
+                    .insert(node, own.as_ref().unwrap_or(&upgraded).programs(node, &on.deployment.layout));
+            }
+            let mut left = Vec::from_iter(
+                these.iter().copied().filter(|it| programs[it] != on.deployment.programs(*it)),
+            );
             let changing = left.len();
             let begun = Instant::now();
             let migrated = match on.deployment.target.described() {
@@ -87,24 +96,25 @@ impl Fault for Upgrade {
             let migrated = match migrated {
                 Err(Error::Target(why)) => {
                     let description = format!("no node was upgraded, because {why}");
-                    return Ok(Evidence {
-                        effective: false,
-                        description,
-                        measured: counts([("nodes_upgraded", 0)]),
-                    });
+                    return Ok(told(false, description, counts([("nodes_upgraded", 0)])));
                 }
                 other => other?,
             };
             let lasts = on.deployment.main_end.get().map_or(on.lasts, |end| on.lasts.min(*end - begun));
-            let turn = lasts.mul_f64(SPREAD) / these.len().max(1) as u32;
+            let (remains, begun) = (lasts.saturating_sub(begun.elapsed()), Instant::now());
+            if migrated > 0 && changing > 1 && remains < lasts / 2 {
+                let text = "both versions side by side for long, because the migration took most of the `upgrade`; let it last longer";
+                on.deployment.recorder.tell(warning(None, format!("{UNTESTED}{text}")));
+            }
+            let turn = remains.mul_f64(SPREAD) / these.len().max(1) as u32;
             for (node, number) in these.into_iter().zip(0..) {
                 if !sleep(&stop, (turn * number).saturating_sub(begun.elapsed())).await || stop.is_stopped() {
                     break;
                 }
                 on.deployment.hold_down_gently(on.id, node, GRACE).await?;
                 let gone = on.deployment.running(node) == 0;
-                let programs = upgraded.programs(node, &on.deployment.layout);
-                on.deployment.run_instead(node, programs);
+                on.deployment.run_instead(node, programs[&node].clone());
+                on.deployment.upgrade_options(Some(node), &to);
                 left.retain(|other| *other != node);
                 started += usize::from(on.deployment.let_up(on.id, node).await? && gone);
                 served += usize::from(serves(&on.deployment, node, on.deployment.ready_limit, &stop).await);
@@ -118,13 +128,15 @@ impl Fault for Upgrade {
             }
             let mut measured = counts([("nodes_upgraded", started), ("served_again", served)]);
             measured.insert("version".into(), version.into());
+            if changing + migrated == 0 {
+                return Ok(told(false, "`to` changes none of their programs".to_owned(), measured));
+            }
             Ok(Evidence {
                 // Other roles are only restarted.
-                effective: if changing == 0 { migrated > 0 } else { started > 0 && left.len() < changing },
+                effective: changing == 0 || started > 0 && left.len() < changing,
                 description: format!(
-                    "{} restarted, of which {served} became ready{}",
-                    counted(started, "node"),
-                    if changing + migrated == 0 { "; `to` changes none of their programs" } else { "" }
+                    "{} restarted, of which {served} became ready",
+                    counted(started, "node")
                 ),
                 measured,
             })

@@ -100,6 +100,8 @@ pub struct Deployment {
     awaited: Mutex<Option<String>>,
     // Undo actions that failed when their fault ended; healing retries them.
     owed: Mutex<Vec<Arc<dyn Undo>>>,
+    /// The options that upgrades have changed on each node, and under `None` for the roles that run once.
+    upgrades: Mutex<std::collections::BTreeMap<Option<usize>, serde_json::Value>>,
 }
 
 /// Undoes a fault that the harness does not track itself, such as one injected by a command.
@@ -168,6 +170,7 @@ impl Deployment {
             criteria: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
+            upgrades: Default::default(),
             main_end: std::sync::OnceLock::new(),
             turns: turns::Turns::default(),
             nodes,
@@ -498,6 +501,16 @@ impl Deployment {
             Some(one) => Err(one),
             None => crate::membership::finish(self).await,
         }
+    }
+
+    /// Adds `to` to the options that upgrades have given a node, and returns them all. `None` stands for the roles that run once.
+    #[doc(hidden)]
+    pub fn upgrade_options(&self, node: Option<usize>, to: &serde_json::Value) -> serde_json::Value {
+        let mut all = self.upgrades.lock().unwrap_or_else(PoisonError::into_inner);
+        all.entry(node)
+            .and_modify(|own| *own = crate::protocol::merged(own, to))
+            .or_insert_with(|| to.clone())
+            .clone()
     }
 
     /// Registers an undo action that has failed, or may not last, for healing to retry.

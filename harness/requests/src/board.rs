@@ -61,7 +61,7 @@ pub struct Seen {
     pub count: u64,
     /// Whether a healthy server may refuse them.
     pub can_fail: bool,
-    /// Whether all of them have one.
+    /// Whether any of them has one.
     pub has_idempotency_key: bool,
     /// Whether any has used a connection that was kept open.
     pub is_pooled: bool,
@@ -274,7 +274,7 @@ fn with_names_merged(kinds: BTreeMap<Kind, Seen>) -> Vec<Seen> {
             let pairs = sum.kind.object.split('/').zip(seen.kind.object.split('/'));
             sum.kind.object = Vec::from_iter(pairs.map(|(a, b)| if a == b { a } else { "*" })).join("/");
             (sum.count, sum.is_pooled) = (sum.count + seen.count, sum.is_pooled || seen.is_pooled);
-            sum.has_idempotency_key &= seen.has_idempotency_key;
+            sum.has_idempotency_key |= seen.has_idempotency_key;
             sum.met.extend(seen.met.iter().cloned());
         };
         merged
@@ -305,13 +305,13 @@ fn count<'a>(
         kind: kind.clone(),
         count: 0,
         can_fail: request.can_fail,
-        has_idempotency_key: true,
+        has_idempotency_key: false,
         is_pooled,
         met: BTreeSet::new(),
         span: [place; 2],
     });
     (seen.count, seen.span[1]) = (seen.count + 1, place);
     seen.is_pooled |= is_pooled;
-    seen.has_idempotency_key &= request.has_idempotency_key;
+    seen.has_idempotency_key |= request.has_idempotency_key;
     &seen.kind
 }

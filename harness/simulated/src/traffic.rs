@@ -10,7 +10,7 @@ use std::path::Path;
 use squall_kernel::{BEGIN, Happened, Kernel, TrafficEvent};
 
 use crate::decoders::Decoders;
-use crate::readable::{is_text, text_of};
+use crate::readable::{Headers, is_text, text_of};
 
 /// Its name in a run's folder.
 pub const TRAFFIC_FILE: &str = "traffic.txt";
@@ -102,6 +102,7 @@ pub(crate) struct Tap {
     /// For each socket, the messages on their way to it: the place of their end in its stream, and their index.
     under_way: BTreeMap<u32, VecDeque<(u64, usize)>>,
     decoders: Decoders,
+    headers: Headers,
     text_bytes: usize,
     /// Whether events are missing. Stories say what did not happen, so a part of the traffic is of no use.
     has_gap: bool,
@@ -137,8 +138,14 @@ impl Tap {
         };
         let (head, is_cut) = (event.head(), event.head().len() < event.len);
         let is_text = is_text(head);
-        let (text, is_whole) =
-            (if is_text { text_of(head, is_cut) } else { String::new() }, is_text && !is_cut);
+        let (text, is_whole) = (
+            if is_text {
+                text_of(self.headers.without_stray((event.hosts, event.ports), head), is_cut)
+            } else {
+                String::new()
+            },
+            is_text && !is_cut,
+        );
         let text = if matches!(event.what, Happened::Sent) {
             self.decoders.name(
                 [0, 1].map(|end| (event.ports[end], event.hosts[end])),

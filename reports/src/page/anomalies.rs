@@ -114,7 +114,7 @@ fn table(run: &Run<'_>, ops: &[Op<'_>]) -> Markup {
                 thead { tr {
                     th scope="col" { "Operation" } th scope="col" { "" } th scope="col" { "Outcome" }
                     th scope="col" { "Invoked" } th scope="col" { "Took" } th scope="col" { "Process, node" }
-                    th scope="col" { "Leader at the time" } th scope="col" { "Active and recent faults" }
+                    @if !run.reigns.is_empty() { th scope="col" { "Leader at the time" } } th scope="col" { "Active and recent faults" }
                 } }
                 tbody { @for op in ops.iter().take(ROWS) { (row(run, op, &ops[0])) } }
             }
@@ -141,7 +141,7 @@ fn row(run: &Run<'_>, op: &Op<'_>, first: &Op<'_>) -> Markup {
             td.num.tight { (at(op.start)) }
             td.num.tight { @if op.end == u64::MAX { "never completed" } @else { (duration(op.end - op.start)) } }
             td { (op.process) (node) }
-            td { (run.leader_name(op.start)) }
+            @if !run.reigns.is_empty() { td { (run.leader_name(op.start)) } }
             td {
                 @if on.is_empty() && recent.is_empty() { span.soft { "none" } }
                 @for w in on { (fault(w)) }

@@ -102,8 +102,8 @@ fn facts(run: &Run<'_>) -> Markup {
     };
     html! {
         dl.meta {
-            div { dt { "target" } dd { (inert(&r.target)) " " (inert(&r.target_version)) } }
-            div { dt { "workload" } dd { (inert(&r.workload)) } }
+            div { dt { "target" } dd { (inert(&r.target)) @if r.target_version != "unknown" { " " (inert(&r.target_version)) } } }
+            @if r.workload != "own" { div { dt { "workload" } dd { (inert(&r.workload)) } } }
             @if !consistency.is_empty() { div { dt { "checked against" } dd { (inert(consistency)) } } }
             @if let Some(h) = header {
                 div { dt { "cluster" } dd { (counted(h.nodes.len() as u64, "node")) ", " (h.concurrency) " processes" } }
@@ -136,7 +136,7 @@ fn tiles(run: &Run<'_>) -> Markup {
                         @if n > 0 { i style={ (part(n)) ";background:var(--" (colour) ")" } {} }
                     }
                 }
-                p.detail { (count(o.ok)) " ok · " (count(o.fail)) " fail · " (count(o.info)) " info" }
+                p.detail { (count(o.ok)) " ok · " (count(o.fail)) " failed · " (count(o.info)) " with unknown outcome" }
             }
             @if let Some(q) = took {
                 div.tile {
@@ -165,7 +165,7 @@ fn tiles(run: &Run<'_>) -> Markup {
             }
             @if o.offered > o.started {
                 div.tile {
-                    p.label { "Load" } p.figure { (percent(o.started as f64 / o.offered as f64)) }
+                    p.label { "Operations sent" } p.figure { (percent(o.started as f64 / o.offered as f64)) }
                     p.detail { "of " (count(o.offered)) " scheduled operations were sent; for the rest, no client was free" }
                 }
             }

@@ -132,7 +132,7 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
         Event::Blocked { program, call, waited, passing_runs: 0, backtrace, .. } => format!(
             "From now on, a goroutine of `{program}`{on} is seen to wait in `{call}`, for the remaining {}.{}",
             duration(*waited),
-            backtrace_sentence(backtrace)
+            optional(&backtrace.first(), |_| format!(" It is in {}.", places(backtrace)))
         ),
         Event::Blocked { program, call, peer, waited, passing_runs, backtrace } => format!(
             "A thread of `{program}`{on} blocks in `{call}`{}, without a timeout, and still waits {} later. No thread \

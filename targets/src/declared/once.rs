@@ -14,6 +14,18 @@ use super::system::RoleDefinition;
 const ASK_EVERY: Duration = Duration::from_millis(20);
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
+/// The indexes of the roles, each after those that it depends on.
+pub(super) fn in_order(roles: &[RoleDefinition]) -> Vec<usize> {
+    let mut order: Vec<usize> = Vec::new();
+    while let Some(next) = (0..roles.len()).find(|at| {
+        !order.contains(at)
+            && roles[*at].depends_on.iter().all(|name| order.iter().any(|it| roles[*it].name == *name))
+    }) {
+        order.push(next);
+    }
+    order
+}
+
 pub(super) fn with_job_hosts(on: &Deployment) -> Layout {
     let layout_of = |host: &std::sync::Arc<dyn Node>| NodeLayout {
         name: host.name().to_owned(),

@@ -289,8 +289,11 @@ impl Described for Declared {
     }
 
     async fn migrate(&self, to: &Json, on: &Deployment) -> Result<usize, Error> {
-        let (upgraded, layout, mut count) = (self.with_options(to)?, super::once::with_job_hosts(on), 0);
-        for ((role, old), new) in self.system.roles.iter().zip(&self.parts).zip(&upgraded.parts) {
+        let before = on.upgrade_options(None, &serde_json::json!({}));
+        let (earlier, upgraded) = (self.with_options(&before)?, self.with_options(&merged(&before, to))?);
+        let (layout, mut count) = (super::once::with_job_hosts(on), 0);
+        for at in super::once::in_order(&self.system.roles) {
+            let (role, old, new) = (&self.system.roles[at], &earlier.parts[at], &upgraded.parts[at]);
             let programs = |of: &Part| of.programs(of.group(0).start, &layout);
             if role.once && programs(old) != programs(new) {
                 let done = new.run_once(role, on).await;
@@ -298,6 +301,7 @@ impl Described for Declared {
                 count += done.map(|()| 1)?;
             }
         }
+        on.upgrade_options(None, to);
         Ok(count)
     }
 

@@ -1,15 +1,18 @@
 //! Tells the user's own code from that of libraries, and finds its source.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use squall_facts::activity::Location;
+use squall_facts::activity::{Activity, Location};
 use squall_reports::internal::Excerpt;
 use squall_reports::text::cut;
 use squall_secrets::{Mask, find, known};
 use squall_simulated::TARGET_FOLDER;
+use squall_simulated::internal::take_activity;
 
 use crate::run::logs::entries;
+use crate::run::stored::secrets_read;
 
 /// The number of frames that are told.
 const FRAMES: usize = 3;
@@ -24,6 +27,8 @@ const LIBRARIES: [&str; 6] =
 const EXTENSIONS: &str = "c h cc cpp cxx hh hpp rs go py js mjs cjs java kt scala zig";
 
 pub(super) struct Code {
+    description: PathBuf,
+
     /// The folder of the description, if there is one.
     project: Option<PathBuf>,
     files: OnceCell<Vec<PathBuf>>,
@@ -33,7 +38,23 @@ impl Code {
     pub fn of(description: &Path) -> Code {
         let project =
             description.parent().filter(|_| description.is_file()).and_then(|it| it.canonicalize().ok());
-        Code { project, files: OnceCell::new() }
+        Code { description: description.to_owned(), project, files: OnceCell::new() }
+    }
+
+    /// Takes the activity of the run in `dir`. It quotes what programs never print, so the passwords in their files and sources are masked too.
+    pub fn activity(&self, dir: &Path) -> Option<Activity> {
+        let (mut activity, mut secrets) = (take_activity(dir)?, secrets_read(dir, &self.description));
+        let files = BTreeSet::from_iter(activity.stacks.iter().flatten().map(|it| &it.file));
+        for (project, file) in files.into_iter().filter_map(|it| self.project.as_ref().zip(self.find(it))) {
+            secrets.extend(find::in_file(&file, &find::small_file(&project.join(&file))));
+        }
+        let mask = Mask::new(&secrets, &[]);
+        activity
+            .actions
+            .iter_mut()
+            .flat_map(|it| [&mut it.text, &mut it.file])
+            .for_each(|text| *text = mask.text(text));
+        Some(activity)
     }
 
     /// The frames worth telling, with short paths: those of the project, or else the innermost ones.

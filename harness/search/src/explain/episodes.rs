@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_facts::activity::{Action, Verb};
-use squall_facts::story::{Call, Event, Rank};
+use squall_facts::story::{Call, Event, Rank, Remark};
 use squall_history::Op;
 use squall_reports::internal::{Step, StepFields, StepKind};
 
@@ -87,6 +87,7 @@ impl Episodes<'_> {
                 others if self.is_of_anomaly(index) && !others.is_disjoint(&self.operations) => {
                     Weight::Culprit
                 }
+                others if !others.is_disjoint(&self.operations) => Weight::Deviation,
                 _ => Weight::Symptom,
             },
             Verb::Close | Verb::TimeOut | Verb::Receive if action.amount == 0 && (serves || !is_new) => {
@@ -103,7 +104,7 @@ impl Episodes<'_> {
                 Weight::Symptom
             }
             _ if self.at_risk.contains(&index) => Weight::AtRisk,
-            Verb::Read | Verb::Open if is_new => Weight::Symptom,
+            verb if is_new && (verb == Verb::Read || action.error.is_some()) => Weight::Symptom,
             _ if is_new => Weight::Deviation,
             _ if serves || action.host == CLIENTS => Weight::Routine,
             _ => Weight::Work,
@@ -156,7 +157,11 @@ impl Episodes<'_> {
                 let ((weight, has_line, _), host) = (self.key(episode), self.trails.action(episode[0]).host);
                 let has_remark = || episode.iter().take(CALLS).any(|it| self.trails.remark(*it).is_some());
                 match host {
-                    CLIENTS => weight > Weight::Routine && episode.len() > 2 && has_remark(),
+                    CLIENTS => {
+                        episode.iter().take(CALLS).any(|it| {
+                            matches!(self.trails.remark(*it), Some(Remark::Repeats(_) | Remark::ReplyTo(_)))
+                        }) && weight > Weight::Routine
+                    }
                     _ => {
                         weight > Weight::Routine
                             || has_line
@@ -170,7 +175,8 @@ impl Episodes<'_> {
                 let shape = BTreeSet::from_iter(episode.iter().map(|it| self.kinds[*it]));
                 let (first, first_host, count) = shapes.entry(shape).or_insert((*op, host, 0));
                 *count += 1;
-                let overlaps = first.start < op.end && op.start < first.end;
+                let overlaps =
+                    first.start < op.end && op.start < first.end && self.key(episode).0 > Weight::Routine;
                 *count == 1
                     || *count == 2 && if first.index == op.index { host == *first_host } else { overlaps }
             });
@@ -284,14 +290,16 @@ impl Teller<'_> {
     }
 
     /// Lets an operation's own step stand for one that has only its request and its answer, and says whether it does.
-    fn join_operation(&mut self, Step { fields, .. }: &Step) -> bool {
+    fn join_operation(&mut self, Step { fields, node, .. }: &Step) -> bool {
+        let op = fields.operation.map(|it| self.history.op(it as usize));
+        let is_quoted = op.zip(node.as_ref()).is_some_and(|(op, node)| self.on_the_wire(&op, node).is_some());
         let client = Some(self.host(CLIENTS));
         let is_plain = |it: &Call| it.peer == client && it.remark.is_none() && it.error.is_none();
         let mut steps = self.facts.iter_mut().map(|(_, it)| it);
         let own = steps.find(|it| it.kind == StepKind::Operation && it.fields.operation == fields.operation);
         match (&fields.calls[..], own) {
             ([request, answer], Some(own))
-                if is_plain(request) && is_plain(answer) && own.fields.calls.is_empty() =>
+                if is_quoted && is_plain(request) && is_plain(answer) && own.fields.calls.is_empty() =>
             {
                 own.add_answer(StepFields { locations: answer.locations.clone(), ..fields.clone() });
                 true

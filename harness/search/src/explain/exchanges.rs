@@ -52,7 +52,12 @@ pub(super) fn gist(text: &str) -> String {
         let is_size = |nth: usize, line: &str| {
             is_chunked && nth.is_multiple_of(2) && u32::from_str_radix(line.trim(), 16).is_ok()
         };
-        let lines = body.split("  ").enumerate().filter(|(nth, line)| !is_size(*nth, line));
+        // The next message of a pipeline has headers again.
+        let lines = body
+            .split("  ")
+            .take_while(|line| !line.contains("HTTP/1."))
+            .enumerate()
+            .filter(|(nth, line)| !is_size(*nth, line));
         return Vec::from_iter(first.chain(lines.flat_map(|(_, line)| line.split_whitespace()))).join(" ");
     }
     let is_length =

@@ -32,7 +32,7 @@ use squall_facts::notes::Property;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
 use squall_reports::text::shorten;
-use squall_simulated::internal::{TRAFFIC_FILE, Traffic, take_activity};
+use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
 
 use crate::SearchObserver;
 use crate::experiment::{Failure, FailureId, Lab, Plans, Runner, Trial, deadline, shown, with_only};
@@ -223,7 +223,8 @@ impl Inquiry<'_> {
         }
         let result = lab.keep(plan, dir.clone()).await?;
         // What nodes say to each other does not stay in the store.
-        let (traffic, activity) = (Traffic::of(&dir), take_activity(&dir));
+        let code = &code::Code::of(Path::new(&plan.target.name));
+        let (traffic, activity) = (Traffic::of(&dir), code.activity(&dir));
         std::fs::remove_file(dir.join(TRAFFIC_FILE)).ok();
         let symptom =
             shown(&dir, &result).into_iter().find(|it| lab.wanted.signatures.first() == Some(&it.signature));
@@ -264,13 +265,14 @@ impl Inquiry<'_> {
         let needed = Vec::from_iter(needed.map(|(window, _)| *window));
         let trails = activity.map(|it| trails::Trails::of(it, &kept));
         let weaker = if needed.is_empty() { None } else { weaker::find(lab, failure).await? };
-        let twin = if trails.is_some() { twin::find(lab, failure, &needed, since).await? } else { None };
+        let twin =
+            if trails.is_some() { twin::find(lab, failure, &needed, since, code).await? } else { None };
         let material = tell::Material {
             history: &kept,
             traffic: traffic.as_ref(),
             trails: trails.as_ref(),
             twin: twin.as_ref(),
-            code: &code::Code::of(Path::new(&plan.target.name)),
+            code,
             losses_matter: weaker.is_none(),
         };
         let rising = match self.is_thorough && lab.simulates() {

@@ -94,6 +94,12 @@ pub(super) fn steps(
     let log_end = log_end.and_then(|log| log.lines().next_back().map(readable));
     teller.quotes(dir, siblings, anomaly, words.as_deref().or(log_end.as_deref()));
     let mut facts = teller.facts;
+    // Where a thread is stuck says more than what has led there.
+    if let Some(stuck) = facts.iter().position(|(_, it)| {
+        it.kind == StepKind::Blocked && it.fields.locations.iter().any(|it| it.line.is_some())
+    }) {
+        facts.iter_mut().enumerate().for_each(|(nth, (_, it))| it.fields.decisive = nth == stuck);
+    }
     facts.sort_by_key(|(rank, step)| (!step.fields.decisive, *rank));
     let mut steps: Vec<Step> = facts.into_iter().take(Story::STEPS_MAX - 1).map(|(_, step)| step).collect();
     // A power loss comes before what it does to a disk, although it is noted afterwards.
@@ -165,10 +171,10 @@ impl Teller<'_> {
 
     /// The decisive step, if it has a line of code.
     pub fn located(&self) -> Option<&Step> {
-        self.facts
-            .iter()
-            .map(|(_, it)| it)
-            .find(|it| it.fields.decisive && it.fields.locations.iter().any(|it| it.line.is_some()))
+        self.facts.iter().map(|(_, it)| it).find(|it| {
+            it.fields.decisive
+                && it.fields.calls.iter().flat_map(|it| &it.locations).any(|it| it.line.is_some())
+        })
     }
 
     /// When the first fault begins, or else the first operation.

@@ -9,8 +9,9 @@ use squall_facts::story::Event;
 use squall_history::{History, Op, Outcome};
 use squall_reports::internal::Step;
 use squall_reports::text::at;
-use squall_simulated::internal::{Witnessed, take_activity};
+use squall_simulated::internal::Witnessed;
 
+use super::code::Code;
 use super::episodes::{CALLS, Episodes, Weight};
 use super::exchanges::gist;
 use super::faults::event;
@@ -44,6 +45,7 @@ pub(super) async fn find(
     failure: &Failure,
     needed: &[Window<'_>],
     since: u64,
+    code: &Code,
 ) -> anyhow::Result<Option<Twin>> {
     let (all, mut candidates) = (windows(&failure.history), Vec::new());
     if let Some(gone) = needed.first().filter(|_| needed.len() == 1) {
@@ -69,7 +71,7 @@ pub(super) async fn find(
         let result = lab.keep(&plan, dir.clone()).await?;
         let passes = findings(&result).is_empty() && result.hash.is_some();
         let twin =
-            take_activity(&dir).filter(|_| passes).zip(history(&dir).ok()).map(|(activity, history)| {
+            code.activity(&dir).filter(|_| passes).zip(history(&dir).ok()).map(|(activity, history)| {
                 let ready = origin(&history) + history.phase_start("warm-up").unwrap_or(0);
                 let lines = lines(&dir, &Witnessed::of(&dir).unwrap_or_default());
                 let routine_lines = lines.iter().filter(|it| it.at >= ready).map(|it| it.template).collect();
@@ -105,7 +107,9 @@ impl Teller<'_> {
             let goal = |it: &Action| (it.host, it.verb, it.socket.map(|it| it.hosts), template(&it.file));
             let mut alike = (0..here.trails.len()).filter(|it| goal(here.action(*it)) == goal(theirs));
             alike.all(|it| {
-                !here.has(it, &value) && here.action(it).amount <= here.action(it).text.len() as u64 + FRAMING
+                !here.has(it, &value)
+                    && here.action(it).error.is_none()
+                    && here.action(it).amount <= here.action(it).text.len() as u64 + FRAMING
             })
         };
         let mut with_value = (0..there.trails.len())
@@ -151,7 +155,11 @@ impl Teller<'_> {
                 .any(|it| it.host == last.host && it.at > healed.max(last.at) + QUIET);
             episodes.has_line(*it) && lives && later(*it, healed.max(last.at)) >= REGULAR
         };
-        let index = lasts.into_values().filter(has_stopped).min()?;
+        // A server's writes stop because its requests do.
+        let index = lasts
+            .into_values()
+            .filter(has_stopped)
+            .min_by_key(|it| (here.action(*it).verb != Verb::Send, *it))?;
         let (action, call) = (here.action(index), self.call(here, index));
         Some(Step::of(
             &Event::NeverAgain { call, in_twin: later(index, action.at) as u64 },

@@ -8,14 +8,14 @@ use squall_campaign::run::simulation::keep_nearby;
 use squall_cluster::shell_word;
 use squall_facts::Warning;
 use squall_reports::RunOutcome;
-use squall_reports::text::{counted, shorten};
+use squall_reports::text::{counted, seconds, shorten};
 use squall_simulated::Summary;
 
 use super::branches::Brancher;
 use super::compare::Comparison;
 use super::fix::{self, Conclusion, Search};
 use super::{RUNS, Replay, stronger, study};
-use crate::experiment::Plans;
+use crate::experiment::Trial;
 use crate::run::stored::history;
 
 /// The time for nearby runs, unless the user gives one.
@@ -117,17 +117,20 @@ impl Replay<'_> {
             let text = format!("still fails: the same anomaly within {tried}\nto reproduce: {command}");
             return Ok((Conclusion::StillFails, text));
         }
-        let (changes, plans): (Vec<_>, Vec<_>) =
-            stronger::variants(&self.stored, self.registry).into_iter().unzip();
-        if search.shows_gone() && !plans.is_empty() {
-            self.observer.replay_note("no nearby run fails; trying longer and later faults");
-            brancher.lab.allow_until(None);
-            if let Some((place, failure)) = brancher.lab.first(&plans, Plans::Different).await? {
-                let (change, command) = (&changes[place], self.keep(&failure.plan).await?);
-                let text = format!(
-                    "still fails: no nearby run does, but one with {change} has the same anomaly\nto reproduce: {command}"
-                );
-                return Ok((Conclusion::StillFails, text));
+        if search.shows_gone() && !self.stored.result.faults.is_empty() {
+            self.observer.replay_note("no nearby run has the anomaly; trying longer and later faults");
+            match stronger::failing(&mut brancher.lab, &self.stored).await? {
+                Some(Trial { plan, failure: Some(_), .. }) => {
+                    let longest = seconds(
+                        plan.schedule.iter().map(|it| it.lasts).max().unwrap_or_default().as_secs_f64(),
+                    );
+                    let command = self.keep(&plan).await?;
+                    let text = format!(
+                        "still fails: no nearby run does, but one with faults of up to {longest} has the same anomaly\nto reproduce: {command}"
+                    );
+                    return Ok((Conclusion::StillFails, text));
+                }
+                other => search.other = search.other.take().or(other.map(|it| it.plan)),
             }
         }
         let other = match &search.other {

@@ -7,11 +7,12 @@ use squall_campaign::Refused;
 use squall_campaign::providers::Inspection;
 use squall_cluster::shell_word;
 use squall_history::History;
-use squall_secrets::{Mask, find};
-use squall_simulated::{DEBUGGER_SCRIPT, Inputs, Waiting};
+use squall_secrets::Mask;
+use squall_simulated::{DEBUGGER_SCRIPT, Waiting};
 
 use super::ReplayOptions;
 use crate::SearchObserver;
+use crate::run::stored::secrets_read;
 use crate::run::times::origin;
 
 /// Where a replay waits for a debugger.
@@ -60,15 +61,7 @@ pub(super) fn inspection(options: &ReplayOptions, history: &History) -> Result<I
 
 /// Masks the passwords of the files that the run in `dir` has read, in its `trace`. A trace quotes what a program only reads, and never prints.
 pub(super) fn mask_trace(trace: &Path, dir: &Path, description: &Path) -> std::io::Result<()> {
-    let folder = description.parent().and_then(|it| it.canonicalize().ok());
-    let in_file = |file: String| {
-        let file = Path::new(&file);
-        match folder.as_ref().and_then(|it| file.strip_prefix(it).ok()) {
-            Some(relative) => find::in_file(relative, &find::small_file(file)),
-            None => find::in_outside_file(file),
-        }
-    };
-    let secrets = Vec::from_iter(Inputs::of(dir).unwrap_or_default().files.into_keys().flat_map(in_file));
+    let secrets = secrets_read(dir, description);
     if secrets.is_empty() {
         return Ok(());
     }

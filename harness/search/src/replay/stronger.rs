@@ -6,20 +6,42 @@ use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation::story;
 use squall_engine::units::{format_duration, parse_duration};
+use squall_reports::RunOutcome;
 
+use crate::experiment::{Lab, Plans, Trial, with_only};
 use crate::reduce::candidates::works;
 use crate::reduce::finer::unbranched;
 use crate::run::stored::Stored;
 
-const FACTORS: [u32; 4] = [2, 4, 10, 30];
-const SHIFTS: [Duration; 3] = [Duration::ZERO, Duration::from_millis(37), Duration::from_millis(410)];
+/// How many times as long the faults last, and by how many milliseconds they come later. The last has the most growth in any case.
+const VARIANTS: [(u32, u64); 9] =
+    [(2, 0), (2, 410), (4, 0), (4, 37), (4, 410), (10, 0), (10, 37), (30, 0), (100_000, 37)];
 /// All faults together grow by at most this much.
 const GROWTH_MAX: Duration = Duration::from_secs(60);
 /// The options that say how long a fault holds something up.
 const DELAYS: [&str; 3] = ["delay", "latency", "stall"];
 
-/// Each with its change in words, the mildest first. They are made from the smallest run if there is one, which is cheaper.
-pub(super) fn variants(stored: &Stored, registry: &Registry) -> Vec<(String, RunPlan)> {
+/// The first variant with the stored anomaly, or else with another one. It does not count if it fails without its faults too, as
+/// when a longer run outlasts what the test assumes.
+pub(super) async fn failing(lab: &mut Lab<'_>, stored: &Stored) -> anyhow::Result<Option<Trial>> {
+    let (fails, mut other) =
+        (|it: &Trial| it.failure.is_some() || it.result.outcome == RunOutcome::Fail, None);
+    lab.allow_until(None);
+    for batch in variants(stored, lab.runner.registry).chunks(lab.parallel) {
+        for trial in lab.together(batch.to_vec(), Plans::Different).await?.into_iter().filter(fails) {
+            if lab.together(vec![with_only(&trial.plan, [])], Plans::Different).await?.iter().any(fails) {
+                continue;
+            } else if trial.failure.is_some() {
+                return Ok(Some(trial));
+            }
+            other.get_or_insert(trial);
+        }
+    }
+    Ok(other)
+}
+
+/// The mildest come first. They are made from the smallest run if there is one, which is cheaper.
+fn variants(stored: &Stored, registry: &Registry) -> Vec<RunPlan> {
     let smallest = story(&stored.dir).and_then(|it| Stored::read(&stored.dir.join(it.run)).ok());
     let source = smallest.as_ref().unwrap_or(stored);
     let mut plan = RunPlan {
@@ -33,10 +55,9 @@ pub(super) fn variants(stored: &Stored, registry: &Registry) -> Vec<(String, Run
     (options.only_faults, options.only_operations, options.listings) = (None, None, Default::default());
     plan.time_limit = options.amendment.take().and_then(|it| it.end).unwrap_or(plan.time_limit);
     plan.set_simulation(&options);
-    let all = FACTORS.into_iter().flat_map(|factor| {
-        SHIFTS.map(|shift| (format!("faults up to {factor} times as long"), stretched(&plan, factor, shift)))
-    });
-    all.filter(|(_, it)| !it.schedule.is_empty() && works(it, registry)).collect()
+    let all =
+        VARIANTS.into_iter().map(|(factor, shift)| stretched(&plan, factor, Duration::from_millis(shift)));
+    all.filter(|it| !it.schedule.is_empty() && works(it, registry)).collect()
 }
 
 /// Steps that follow another one still do.

@@ -15,6 +15,8 @@ use squall_history::runlog::read_log_file;
 use squall_history::{FaultPhase, History};
 use squall_nemesis::Origin;
 use squall_reports::{Results, RunResult};
+use squall_secrets::{Secret, find};
+use squall_simulated::Inputs;
 
 /// A run loaded from the store.
 #[derive(Debug)]
@@ -107,6 +109,19 @@ impl Stored {
     pub fn findings(&self) -> BTreeSet<AnomalyType> {
         findings(&self.result)
     }
+}
+
+/// The passwords in the files that the run in `dir` has read.
+pub(crate) fn secrets_read(dir: &Path, description: &Path) -> Vec<Secret> {
+    let folder = description.parent().and_then(|it| it.canonicalize().ok());
+    let in_file = |file: String| {
+        let file = Path::new(&file);
+        match folder.as_ref().and_then(|it| file.strip_prefix(it).ok()) {
+            Some(relative) => find::in_file(relative, &find::small_file(file)),
+            None => find::in_outside_file(file),
+        }
+    };
+    Vec::from_iter(Inputs::of(dir).unwrap_or_default().files.into_keys().flat_map(in_file))
 }
 
 /// The log of the run in `dir`.

@@ -14,7 +14,7 @@ use squall_kernel::{BEGIN, Call, Shared};
 
 use crate::backtrace::{Memory, Symbols};
 use crate::decoders::Decoders;
-use crate::readable::{is_text, text_of};
+use crate::readable::{Headers, is_text, text_of};
 use crate::stall::saved_frame;
 use calls::{Caller, HEAD};
 
@@ -127,10 +127,15 @@ impl Recorder {
         }
         let (mut stacks, mut decoders) = (vec![Vec::new(); self.stacks.len()], Decoders::default());
         self.stacks.into_iter().for_each(|(stack, index)| stacks[index] = stack);
+        let mut headers: [Headers; 2] = Default::default();
         let with_text = |(mut action, head): (Action, Vec<u8>)| {
             let is_cut = (head.len() as u64) < action.amount;
             if !head.is_empty() && is_text(&head) {
-                action.text = text_of(&head, is_cut);
+                let headers = &mut headers[usize::from(action.verb == Verb::Send)];
+                action.text = text_of(
+                    action.socket.map_or(&head, |it| headers.without_stray((it.hosts, it.ports), &head)),
+                    is_cut,
+                );
             }
             if let (Verb::Send, Some(Socket { hosts, ports })) = (action.verb, action.socket) {
                 let ends = [0, 1].map(|end| (ports[end], hosts[end]));

@@ -39,6 +39,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_story_says_how_to_get_lines", without_debug_information),
         Test::new("a_story_names_the_line_of_a_crash", a_crash_is_located),
         Test::new("a_story_names_the_line_of_a_preemption", a_race_is_located),
+        Test::new("a_story_quotes_no_password_of_the_source", a_written_password_is_masked),
         Test::new("a_story_says_that_a_kill_is_enough", a_kill_is_enough),
         Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix),
     ];
@@ -139,6 +140,16 @@ fn a_race_is_located() {
     );
 }
 
+fn a_written_password_is_masked() {
+    let text = source("server.py").replace(
+        "file.write(data)",
+        "password = \"k7-Swordfish-91\"\n    open('other', 'w').write(password)\n    file.write(data)",
+    );
+    let story =
+        story(&failed(&format!("{LOAD}{POWER_LOSS}"), ("server.py", &text), "true", PYTHON)).to_string();
+    assert!(story.contains("***” to `other`") && !story.contains("Swordfish"), "{story}");
+}
+
 fn a_kill_is_enough() {
     let text = source("server.py").replace("ab+", "wb+");
     let project = failed(&format!("{LOAD}{POWER_LOSS}"), ("server.py", &text), "true", PYTHON);
@@ -160,7 +171,9 @@ fn a_longer_timeout_is_no_fix() {
     let measured = command(dir, 1, &["replay", "store/latest", "--nearby", "8"]).json;
     let run = measured["explanation"].as_str().and_then(|it| it.rsplit(' ').next()).expect("a command");
     let faulty = std::fs::read_to_string(&server).expect("a server");
-    for (limit, code, words) in [("> 2", 1, "4 times as long"), ("< 0", 0, "is gone")] {
+    for (limit, code, words) in
+        [("> 2", 1, "up to 2.80 s"), ("> 2 and 1 / 0", 1, "fails differently"), ("< 0", 0, "is gone")]
+    {
         std::fs::write(&server, faulty.replace("> 0.5", limit)).expect("a file");
         let said = command(dir, code, &["replay", run, "--nearby", "8"]).json["explanation"].to_string();
         assert!(said.contains(words), "{said}");

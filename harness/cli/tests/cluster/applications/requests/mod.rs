@@ -142,7 +142,7 @@ fn idle_is_not_short() {
 
 fn migrates_first() {
     let roles = format!(
-        "{{{API}]}}\n  migration: {{once: true, command: 'test {{schema}} != bad'}}\noptions: {{schema: old}}"
+        "{{{API}]}}\n  migration: {{once: true, command: 'test {{option.schema}} != bad'}}\noptions: {{schema: old}}"
     );
     let proven = |schema| {
         effective(
@@ -156,6 +156,16 @@ fn migrates_first() {
         )
     };
     assert_eq!(["old", "new", "bad"].map(proven), [1, 2, 1]);
+    // The server refuses to start with the new `b` and the old `a`.
+    let run = call(
+        "simulated",
+        "nothing",
+        "{ready: {command: 'true'}, command: 'test {option.a}{option.b} != 12 && exec sleep 99'}\noptions: {a: '1', b: '1'}",
+        &[
+            "{upgrade: {on: server, to: {a: '2'}}}}, {at: 2s, for: 1s, fault: {upgrade: {on: server, to: {b: '2'}}}",
+        ],
+    );
+    assert_eq!(effective(run.assert(0, "Valid").result()), 3);
 }
 
 fn hidden_by_tls() {

@@ -75,7 +75,7 @@ impl Fault for Upgrade {
         let description = format!("upgrades to version {version}, one after the other: {}", order.join(", "));
         let (on, these, to) = (on.clone(), nodes.clone(), Json::Object(self.to.clone()));
         Ok(Background::start(nodes, description, |stop| async move {
-            let (mut started, mut served) = (0, 0);
+            let (mut started, mut served, mut deaf) = (0, 0, 0);
             let mut programs = BTreeMap::new();
             for &node in &these {
                 // An upgrade builds on the earlier ones of its node.
@@ -117,7 +117,14 @@ impl Fault for Upgrade {
                 on.deployment.upgrade_options(Some(node), &to);
                 left.retain(|other| *other != node);
                 started += usize::from(on.deployment.let_up(on.id, node).await? && gone);
-                served += usize::from(serves(&on.deployment, node, on.deployment.ready_limit, &stop).await);
+                if serves(&on.deployment, node, on.deployment.ready_limit, &stop).await {
+                    served += 1;
+                } else {
+                    deaf += usize::from(!stop.is_stopped());
+                    let text =
+                        format!("{} did not become ready during its `upgrade`", on.deployment.name(node));
+                    on.deployment.recorder.tell(warning(None, text));
+                }
             }
             if !left.is_empty() {
                 let text = format!(
@@ -128,12 +135,13 @@ impl Fault for Upgrade {
             }
             let mut measured = counts([("nodes_upgraded", started), ("served_again", served)]);
             measured.insert("version".into(), version.into());
-            if changing + migrated == 0 {
+            // A target in Rust may change what its programs are in `prepare`.
+            if changing + migrated == 0 && on.deployment.target.described().is_some() {
                 return Ok(told(false, "`to` changes none of their programs".to_owned(), measured));
             }
             Ok(Evidence {
                 // Other roles are only restarted.
-                effective: changing == 0 || started > 0 && left.len() < changing,
+                effective: started > deaf && (changing == 0 || left.len() + deaf < changing),
                 description: format!(
                     "{} restarted, of which {served} became ready",
                     counted(started, "node")

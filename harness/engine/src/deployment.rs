@@ -383,10 +383,16 @@ impl Deployment {
     /// Asks a node's programs to end (SIGTERM), kills those that have not after `grace`, and keeps them down
     /// until [`Deployment::let_up`]. Says how those that ran ended.
     pub async fn hold_down_gently(&self, id: u32, node: usize, grace: Duration) -> Result<Vec<Exit>, Error> {
+        const LOOK_EVERY: Duration = Duration::from_millis(10);
+        let (mut ends, mut grace) = (Vec::new(), crate::deployment::lifecycle::stop_grace(self, node, grace));
+        // A paused program would not see the signal, and its pause could not end while the lock is held.
+        while !grace.is_zero() && !self.holds[node].lock().await.paused.is_empty() {
+            tokio::time::sleep(LOOK_EVERY).await;
+            grace = grace.saturating_sub(LOOK_EVERY);
+        }
         let mut holds = self.holds[node].lock().await;
         holds.down.insert(id);
         holds.owed = false;
-        let (mut ends, grace) = (Vec::new(), crate::deployment::lifecycle::stop_grace(self, node, grace));
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
                 ends.push(self.nodes[node].stop(&program.name, grace).await?);

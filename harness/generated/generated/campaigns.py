@@ -104,7 +104,9 @@ FAULTS: dict[str, Fault] = {
         {"on": "app"},
     ),
     "upgrade": Fault(
-        {"form": "roles plain"}, {"to": {"copy": "splice"}}, {"to": {"copy": "splice"}}
+        {"form": "roles plain", "copy": "write sendfile"},
+        {"to": {"copy": "splice"}},
+        {"to": {"copy": "splice"}},
     ),
     "maintenance": Fault({"maintenance": "yes", "side": "none idle"}),
 }

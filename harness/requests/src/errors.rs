@@ -78,7 +78,7 @@ impl ErrorReply {
             let is_change =
                 |word: &str| ["INSERT", "UPDATE", "DELETE"].iter().any(|it| word.eq_ignore_ascii_case(it));
             !["SELECT", "WITH", "COMMIT"].contains(&&*kind.verb)
-                || text.split([' ', '(', '\n', ';']).any(is_change)
+                || text.split(|c: char| c.is_whitespace() || "();".contains(c)).any(is_change)
         };
         let is_call = || text.to_ascii_lowercase().contains(&format!("{}(", kind.object));
         let writes = || Some(writes()).filter(|writes| *writes || !is_call());

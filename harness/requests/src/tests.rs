@@ -262,6 +262,10 @@ fn redis_reports_a_missing_script_itself() {
 
 #[test]
 fn a_read_gets_no_error_that_only_writes_can_get() {
+    assert_eq!(
+        ["XACK", "RPOPLPUSH"].map(|it| protocols::redis::refuses("OOM", it)),
+        [Some(false), Some(true)]
+    );
     for error in ["READONLY", "OOM"] {
         let got = forwarded(b"*1\r\n$3\r\nGET\r\n*1\r\n$3\r\nSET\r\n", 1, error.parse().unwrap());
         assert_eq!(["GET", "SET"].map(|verb| got.contains(verb)), [true, false], "{error}");

@@ -12,39 +12,16 @@ const INFALLIBLE: [&str; 14] = [
     "MULTI", "DISCARD", "WATCH", "UNWATCH", "HELLO", "AUTH", "SELECT", "CLIENT", "QUIT", "RESET", "INFO",
     "COMMAND", "CONFIG", "SENTINEL",
 ];
-/// Parts of the names of commands that write.
-const WRITING: [&str; 30] = [
-    "SET",
-    "DEL",
-    "INCR",
-    "DECR",
-    "ADD",
-    "PUSH",
-    "POP",
-    "REM",
-    "MOVE",
-    "APPEND",
-    "TRIM",
-    "STORE",
-    "EXPIRE",
-    "PERSIST",
-    "RENAME",
-    "INSERT",
-    "XACK",
-    "UNLINK",
-    "COPY",
-    "FLUSH",
-    "GETEX",
-    "BITOP",
-    "BITFIELD",
-    "MERGE",
-    "CLAIM",
-    "GROUP",
-    "SORT",
-    "SWAPDB",
-    "MIGRATE",
-    "GEORADIUS",
-];
+/// The commands to which Redis gives the flag `denyoom`, and the others that write.
+const GROWING: &str = "APPEND BITFIELD BITOP BLMOVE BRPOPLPUSH COPY DECR DECRBY GEOADD GEORADIUS GEORADIUSBYMEMBER \
+    GEOSEARCHSTORE GETSET HINCRBY HINCRBYFLOAT HMSET HSET HSETNX INCR INCRBY INCRBYFLOAT LINSERT LMOVE LPUSH \
+    LPUSHX LSET MSET MSETNX PFADD PFDEBUG PFMERGE PSETEX RESTORE RESTORE-ASKING RPOPLPUSH RPUSH RPUSHX SADD \
+    SDIFFSTORE SET SETBIT SETEX SETNX SETRANGE SINTERSTORE SORT SUNIONSTORE XADD XSETID ZADD ZDIFFSTORE \
+    ZINCRBY ZINTERSTORE ZRANGESTORE ZUNIONSTORE";
+const OTHER_WRITES: &str = "BLMPOP BLPOP BRPOP BZMPOP BZPOPMAX BZPOPMIN DEL EXPIRE EXPIREAT FLUSHALL FLUSHDB GETDEL GETEX HDEL \
+    HEXPIRE HEXPIREAT HGETDEL HGETEX HPERSIST HPEXPIRE HPEXPIREAT LMPOP LPOP LREM LTRIM MIGRATE MOVE PERSIST \
+    PEXPIRE PEXPIREAT RENAME RENAMENX RPOP SMOVE SPOP SREM SWAPDB UNLINK XACK XAUTOCLAIM XCLAIM XDEL XGROUP \
+    XREADGROUP XTRIM ZMPOP ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE";
 /// How much of a command's words is searched.
 const TEXT_MAX: usize = 4096;
 
@@ -66,7 +43,7 @@ struct Redis {
 }
 
 fn is_write(verb: &str) -> bool {
-    WRITING.iter().any(|part| verb.contains(part)) && !verb.ends_with("_RO") && !verb.ends_with("EXPIRETIME")
+    GROWING.split(' ').chain(OTHER_WRITES.split(' ')).any(|it| it == verb)
 }
 
 /// Whether a server gives this error for this command. `None` if that depends on what a script does.
@@ -75,6 +52,8 @@ pub(crate) fn refuses(error: &str, verb: &str) -> Option<bool> {
         (Some("NOSCRIPT"), _) => Some(verb.starts_with("EVALSHA")),
         (Some("TRYAGAIN"), _) | (Some("OOM"), "EXEC") => Some(true),
         (Some("READONLY" | "OOM"), "EVAL" | "EVALSHA" | "FCALL") => None,
+        // The commands of modules.
+        (Some("READONLY" | "OOM"), _) if verb.contains('.') => None,
         _ => Some(also_refuses(error, verb)),
     }
 }
@@ -83,12 +62,7 @@ pub(crate) fn refuses(error: &str, verb: &str) -> Option<bool> {
 fn also_refuses(error: &str, verb: &str) -> bool {
     match error.split(' ').next() {
         Some("READONLY") => is_write(verb) || ["EVAL", "EVALSHA", "FCALL"].contains(&verb),
-        Some("OOM") => {
-            is_write(verb)
-                && !["DEL", "UNLINK", "FLUSH", "POP", "REM", "TRIM", "EXPIRE"]
-                    .iter()
-                    .any(|part| verb.contains(part))
-        }
+        Some("OOM") => GROWING.split(' ').any(|it| it == verb),
         Some("NOSCRIPT" | "TRYAGAIN") => false,
         _ => true,
     }

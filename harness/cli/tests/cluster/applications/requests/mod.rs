@@ -59,6 +59,7 @@ pub fn tests() -> Vec<Test> {
         clusters("a_local_kill_for_memory_spares_small_processes", || spares_small("local")),
         clusters("an_idle_process_lacks_no_descriptors", idle_is_not_short),
         Test::new("an_upgrade_migrates_first_and_must_change_something", migrates_first),
+        Test::new("a_stop_does_not_prolong_a_pause", stop_within_pause),
         Test::new("a_date_that_a_certificate_does_not_fit_is_named", wrong_date),
         Test::new("requests_that_tls_hides_are_named", hidden_by_tls),
         simulated("grpc").needs(etcd).needs_program("etcdctl", "etcd-client"),
@@ -166,6 +167,17 @@ fn migrates_first() {
         ],
     );
     assert_eq!(effective(run.assert(0, "Valid").result()), 3);
+}
+
+fn stop_within_pause() {
+    let run = call(
+        "simulated",
+        "nothing",
+        &format!("{{{API}]}}"),
+        &["{pause: {on: server}}}, {at: 2s, for: 100ms, fault: {stop: {on: server}}"],
+    );
+    let pause = &run.result()["faults"][0];
+    assert!(pause["kind"] == "pause" && pause["end_seconds"].as_f64().is_some_and(|it| it < 4.0), "{pause}");
 }
 
 fn hidden_by_tls() {

@@ -171,7 +171,8 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
 /// Describes the action and its victims, or says that it was skipped if there are none.
 pub(crate) fn done_to(does: &str, nodes: &[usize], deployment: &Deployment) -> String {
     if nodes.is_empty() {
-        return "skipped: the limit of faulty nodes (a minority) is reached".into();
+        return "skipped: the limit of faulty nodes (a minority) is reached; `bounded: false` lifts it"
+            .into();
     }
     format!("{does} {}", names(deployment, nodes))
 }

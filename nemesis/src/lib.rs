@@ -33,6 +33,7 @@ mod harms;
 mod held;
 mod idle;
 mod inject;
+mod intensify;
 pub mod internal;
 mod limits;
 mod lost_reply;

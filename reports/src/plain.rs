@@ -71,6 +71,15 @@ const WORDS: &[(&str, &str)] = &[
     ("leader-behind", "a leader that lacks committed entries"),
     ("not-a-prefix", "a crash that kept a later write and lost an earlier one"),
     ("changed-after-crash", "a value that changed by itself after a crash"),
+    ("causality-violation", "an effect that was seen without its cause"),
+    ("prefix-violation", "reads that disagree on which transactions came first"),
+    ("read-your-writes-violation", "a client that did not see its own write"),
+    ("monotonic-reads-violation", "a client that saw older data after newer"),
+    ("monotonic-writes-violation", "writes of one client that were seen out of order"),
+    ("writes-follow-reads-violation", "a write that was seen without what its writer had read"),
+    ("pram-violation", "reads that contradict the order of a client's operations"),
+    ("session-guarantees-violation", "a client that missed what it had written or seen before"),
+    ("causal-reverse", "a later write that was seen without an earlier one"),
     ("two-leaders", "two leaders in one term"),
     ("unexpected-exit", "a program that ended by itself"),
     ("panic", "a program that panicked"),
@@ -99,6 +108,15 @@ pub fn plainly(anomaly: &Anomaly) -> String {
     let kind = kind.trim_start_matches("int-");
     let words = WORDS.iter().find(|(of, _)| *of == kind).map(|(_, words)| (*words).to_owned());
     words.unwrap_or_else(|| inert(&anomaly.kind))
+}
+
+/// The same with a capital, and with the anomaly's kind unless the words have it.
+pub(crate) fn heading(anomaly: &Anomaly) -> String {
+    let (mut words, kind) = (plainly(anomaly), inert(&anomaly.kind));
+    if words != kind {
+        words[..1].make_ascii_uppercase();
+    }
+    if words.contains(&kind) { words } else { format!("{words} ({kind})") }
 }
 
 /// Describes a run's simplest anomaly and counts the others.

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 use squall_facts::activity::Location;
-use squall_facts::story::Call;
+use squall_facts::story::{Call, Remark};
 
 use crate::Rate;
 use crate::text::{at, counted, inert};
@@ -171,11 +171,23 @@ impl Story {
         })
     }
 
+    /// The steps at which a debugger can stop: their numbers, nodes and times.
+    pub fn stops(&self) -> impl Iterator<Item = (usize, &str, u64)> {
+        (1..)
+            .zip(&self.steps)
+            .filter_map(|(number, it)| Some((number, it.node.as_deref()?, it.fields.call_at_nanos?)))
+    }
+
     /// What a reader must know about the steps.
     pub(crate) fn footnotes(&self) -> impl Iterator<Item = String> {
         let is_compared = |it: &Step| {
             it.kind == StepKind::Twin
-                || it.kind == StepKind::Calls && it.fields.calls.iter().any(|it| it.only_here)
+                || it.kind == StepKind::Calls
+                    && it
+                        .fields
+                        .calls
+                        .iter()
+                        .any(|it| it.only_here || matches!(it.remark, Some(Remark::GoesBack { .. })))
         };
         let twin = self.twin.as_ref().filter(|_| self.steps.iter().any(is_compared));
         let twin = twin.map(|it| {
@@ -192,7 +204,12 @@ impl Story {
         let mut out = inert(&format!("{}: {}", self.target, self.title)) + "\n" + &inert(&self.needs);
         for (number, time, step) in self.numbered() {
             let mark = if step.fields.decisive { '>' } else { ' ' };
-            let _ = write!(out, "\n{mark}{number:>2}. {time:>9}  {}", inert(&step.text));
+            let (head, calls) = match step.around_calls() {
+                Some((before, after)) => (format!("{before}{after}:"), calls::clauses(&step.fields.calls)),
+                None => (step.text.clone(), Vec::new()),
+            };
+            let _ = write!(out, "\n{mark}{number:>2}. {time:>9}  {}", inert(&head));
+            calls.iter().for_each(|call| out += &format!("\n{:16}- {}", "", inert(call)));
         }
         self.footnotes().for_each(|note| out += &format!("\n{}", inert(&note)));
         out

@@ -25,10 +25,11 @@ pub enum Verb {
     /// The same. No bytes are the end of the stream.
     Receive,
     Connect,
+    /// The amount is the descriptor, if its thread has closed that number before and has not used it since.
     Close,
     /// A wait for one connection ends without data.
     TimeOut,
-    /// Opens a file, and fails.
+    /// Opens a file with `O_EXCL`, or fails to open one.
     Open,
     /// Opens a file with `O_TRUNC`.
     Create,
@@ -48,10 +49,14 @@ pub enum Verb {
     Exit,
     /// By the signal that the text names.
     Crash,
+    /// For so many nanoseconds until now, in the call that the text names.
+    Wait,
+    /// Any other call that fails. The text is its name.
+    Call,
 }
 
 /// One end of a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Socket {
     /// Its own host and that of its peer.
     pub hosts: [u8; 2],
@@ -70,7 +75,7 @@ impl Socket {
 }
 
 /// A system call, several of one kind in a row, or an interruption.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Action {
     /// Nanoseconds since the start of the simulation.
     pub at: u64,
@@ -95,7 +100,7 @@ pub struct Action {
 }
 
 /// All actions of a run, in order of time.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default)]
 pub struct Activity {
     pub actions: Vec<Action>,
     /// Each begins with its innermost frame, and lacks those of the language's runtime.

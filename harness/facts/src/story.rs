@@ -101,7 +101,7 @@ pub enum Event {
         description: String,
         last_line: Option<String>,
     },
-    /// A call that never returns, and does in all `passing_runs`, if these were looked at.
+    /// A call that never returns, and does in all `passing_runs`.
     Blocked {
         program: String,
         call: String,
@@ -110,11 +110,22 @@ pub enum Event {
         passing_runs: u32,
         backtrace: Vec<Location>,
     },
+    /// So many threads or goroutines wait at one place until the run ends.
+    Stuck {
+        call: String,
+        count: u64,
+        timeout: Option<u64>,
+        waited: u64,
+        backtrace: Vec<Location>,
+    },
     /// What a node does in one go. `more` of its calls are left out.
     Calls {
         operation: Option<u32>,
+        /// Whether the operation has ended by the first call.
+        is_after: bool,
         calls: Vec<Call>,
         more: u64,
+        link: Option<Link>,
     },
     /// What a node does during an operation in the passing twin, and not here.
     OnlyInTwin {
@@ -132,6 +143,14 @@ pub enum Event {
         call: Call,
         in_twin: u64,
     },
+}
+
+/// What connects calls with one of the anomaly's operations.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Link {
+    Thread(u32),
+    Key(u32),
+    Connection(u32),
 }
 
 /// The size of a file before its node cut it.
@@ -170,6 +189,8 @@ pub struct Call {
     pub amount: u64,
     pub offset: Option<u64>,
     pub text: String,
+    /// If it stands for several reads in a row: their files, or their data.
+    pub parts: Vec<String>,
     pub error: Option<String>,
     /// The innermost first.
     pub locations: Vec<Location>,
@@ -194,4 +215,12 @@ pub enum Remark {
     Repeats(Vec<String>),
     /// Other threads work on these operations during a stall.
     Meanwhile(Vec<u32>),
+    /// Its connection is never used again, nor closed. The same follows so many calls of its kind.
+    Abandoned(u64),
+    /// A number that only rises in the twin does not exceed that of an earlier call.
+    GoesBack {
+        number: String,
+        earlier: String,
+        at_nanos: u64,
+    },
 }

@@ -22,6 +22,7 @@ mod tests;
 pub mod internal {
     pub use crate::explain::{ExplainOptions, explain, export};
     pub use crate::hunt::verdict::blind::doubt_about_checks;
+    pub use crate::replay::step_of;
     pub use crate::visit::{Look, Sight, visit};
 }
 

@@ -4,6 +4,7 @@ mod blind;
 mod branches;
 mod compare;
 mod conclude;
+mod debugger;
 mod fix;
 mod inspect;
 mod listings;
@@ -33,7 +34,7 @@ pub(crate) use branches::NearbyLimits;
 use compare::Comparison;
 pub(crate) use compare::changes_since;
 pub use fix::Conclusion;
-pub use inspect::StopAt;
+pub use inspect::{StopAt, step_of};
 use listings::set_listings;
 pub(crate) use study::study;
 
@@ -62,6 +63,10 @@ pub struct ReplayOptions {
     pub stop_at: Option<StopAt>,
     /// The node that waits; by default that of the operation, or the only one.
     pub node: Option<String>,
+    /// Whether gdb is started on this terminal when the node waits.
+    pub gdb: bool,
+    /// Further variables for the nodes' programs, such as a log level.
+    pub variables: Vec<(String, String)>,
 }
 
 impl ReplayOptions {
@@ -77,11 +82,13 @@ impl ReplayOptions {
             trace: Vec::new(),
             stop_at: None,
             node: None,
+            gdb: false,
+            variables: Vec::new(),
         }
     }
 
     fn inspects(&self) -> bool {
-        !self.trace.is_empty() || self.stop_at.is_some()
+        !self.trace.is_empty() || self.stop_at.is_some() || !self.variables.is_empty()
     }
 
     fn budget(&self, time: Duration, pace: Pace) -> NearbyLimits {
@@ -183,7 +190,7 @@ pub async fn replay(
         stored.plan.nodes = descriptions(registry).nodes_needed(&stored.plan.target);
     }
     let mut plan = plan(registry, &stored, options)?;
-    if expects_anomaly(&stored.result) {
+    if expects_anomaly(&stored.result) && !options.inspects() {
         observer.replay_note(
             "warning: this run expects its anomaly, so exit code 0 means that it is still there; to verify a fix, first measure \
              the failure with `--nearby 200`",
@@ -258,11 +265,20 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
             Refused::new("--nearby needs a simulated run that failed with an anomaly; use --times").into()
         );
     }
+    if options.nearby.is_some() && !options.variables.is_empty() {
+        return Err(Refused::new(
+            "--env is for one run; for --nearby, put the variables into the description",
+        )
+        .into());
+    } else if options.gdb {
+        debugger::check_installed()?;
+    }
     if options.inspects() {
         if plan.provider.name() != squall_simulated::PROVIDER {
             let provider = plan.provider.name();
-            let text =
-                format!("only simulated runs can be traced or stopped, and this one used `{provider}`");
+            let text = format!(
+                "only simulated runs can be traced, stopped or given variables, and this one used `{provider}`"
+            );
             return Err(Refused(text).into());
         }
         let mut simulation = plan.simulation();
@@ -319,11 +335,14 @@ impl Replay<'_> {
             self.rehearse(plan).await?;
         }
         let mut dir = self.runs.upcoming();
+        let mut debugger = debugger::Debugger::default();
         let mut result = tokio::select! {
             result = self.runs.once(plan) => result?,
-            never = inspect::announce(&dir, self.observer), if stops => match never {},
+            never = debugger.attend(&dir, self.options.gdb, self.stop, self.observer), if stops => match never {},
         };
-        self.comparison = Comparison::of(&self.stored.dir, &dir).filter(|_| !self.was_expected);
+        debugger.finish().await;
+        self.comparison = Comparison::of(&self.stored.dir, &dir)
+            .filter(|_| !self.was_expected && self.options.variables.is_empty());
         if may_adapt
             && !stops
             && let Some(same) = self.list_as_stored(plan, &result).await?
@@ -331,6 +350,9 @@ impl Replay<'_> {
             (dir, result) = (self.runs.latest(), same);
         }
         self.observer.run_finished(&result);
+        if !self.options.variables.is_empty() {
+            self.observer.replay_note(&format!("the nodes' logs: {}", dir.join("nodes").display()));
+        }
         if stops && Waiting::of(&dir).is_none() && !self.runs.is_interrupted() {
             self.observer.replay_note("the node did not stop: it made no system call after that time");
         }

@@ -1,12 +1,13 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
-pub use crate::activity::{ACTIVITY_FILE, take_activity};
 pub use crate::disk::{FileLoss, Loss};
 pub use crate::halt::{Culprit, Halt};
+pub use crate::recording::Recording;
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
+pub use crate::run::debugger::is_attached;
 pub use crate::run::{Differences, Machine, VISIT_OUTPUT, Visit, Visited, read_amendment, read_sequel};
 pub use crate::snapshot::Snapshots;
-pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
+pub use crate::traffic::{Flush, Sent, Traffic};
 pub use crate::waits::Waits;
 pub use crate::witness::{Blocked, Cut, Held, LostReply, TraceLevel, WITNESS_FILE, Witnessed};
 use std::ffi::OsString;
@@ -76,3 +77,8 @@ pub fn amend(controls: &mut Controls, tick: u64, plan: Vec<u8>, dropped: std::co
 
 /// The usual date of a simulation, in nanoseconds since 1970.
 pub const EPOCH: u64 = squall_kernel::EPOCH;
+
+/// Adds variables to the environment of all that starts on nodes.
+pub fn set_node_variables(controls: &mut Controls, variables: Vec<(String, String)>) {
+    controls.node_variables = variables;
+}

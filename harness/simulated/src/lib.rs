@@ -34,6 +34,7 @@ mod memory;
 mod processor;
 mod provider;
 mod readable;
+mod recording;
 mod root;
 mod run;
 mod simulation;

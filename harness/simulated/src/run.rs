@@ -1,7 +1,7 @@
 //! A whole run in a simulation: the engine, its clients and the nodes.
 
 mod amendment;
-mod debugger;
+pub(crate) mod debugger;
 mod differences;
 mod inputs;
 mod machine;

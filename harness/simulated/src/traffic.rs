@@ -1,19 +1,12 @@
 //! The messages and flushes of a run, for its story and its diagram of messages.
-//!
-//! They are kept in a file of plain text, so that secrets are masked in it as in a log. It is removed once the story is told.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::Write as _;
-use std::io;
-use std::path::Path;
 
 use squall_kernel::{BEGIN, Happened, Kernel, TrafficEvent};
 
 use crate::decoders::Decoders;
 use crate::readable::{Headers, is_text, text_of};
 
-/// Its name in a run's folder.
-pub const TRAFFIC_FILE: &str = "traffic.txt";
 /// The most messages, and the most bytes of their texts. A run with more has no traffic on record.
 const MESSAGES_MAX: usize = 500_000;
 const TEXT_MAX: usize = 64 << 20;
@@ -56,43 +49,6 @@ pub struct Flush {
     pub from: u64,
     /// When it was due to return.
     pub until: u64,
-}
-
-impl Traffic {
-    /// Reads it from a run's folder. `None` if the run's traffic is not on record, or not all of it.
-    pub fn of(dir: &Path) -> Option<Traffic> {
-        let mut traffic = Traffic::default();
-        for line in std::fs::read_to_string(dir.join(TRAFFIC_FILE)).ok()?.lines() {
-            let (numbers, text) = line.split_once('\t')?;
-            let numbers: Vec<u64> = numbers.split(' ').map(|it| it.parse().ok()).collect::<Option<_>>()?;
-            match numbers[..] {
-                [host, from, until] => traffic.flushes.push(Flush { host: host as u8, from, until }),
-                [at, arrived, from, to, from_port, to_port, bytes, is_whole] => traffic.messages.push(Sent {
-                    at,
-                    arrived: (arrived > 0).then_some(arrived),
-                    hosts: [from as u8, to as u8],
-                    ports: [from_port as u16, to_port as u16],
-                    bytes,
-                    is_whole: is_whole == 1,
-                    text: text.to_owned(),
-                }),
-                _ => return None,
-            }
-        }
-        Some(traffic)
-    }
-
-    fn write(&self, dir: &Path) -> io::Result<()> {
-        let mut out = String::new();
-        for Flush { host, from, until } in &self.flushes {
-            let _ = writeln!(out, "{host} {from} {until}\t");
-        }
-        for Sent { at, arrived, hosts: [from, to], ports: [a, b], bytes, is_whole, text } in &self.messages {
-            let (arrived, is_whole) = (arrived.unwrap_or(0), u8::from(*is_whole));
-            let _ = writeln!(out, "{at} {arrived} {from} {to} {a} {b} {bytes} {is_whole}\t{text}");
-        }
-        std::fs::write(dir.join(TRAFFIC_FILE), out)
-    }
 }
 
 /// Collects the [`Traffic`] from the kernel.
@@ -160,23 +116,8 @@ impl Tap {
         messages.push(Sent { at, arrived, hosts, ports, bytes, is_whole, text });
     }
 
-    pub fn keep(&self, dir: &Path) -> io::Result<()> {
-        if self.has_gap { Ok(()) } else { self.traffic.write(dir) }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_damaged_file_is_no_record() {
-        let dir = tempfile::tempdir().unwrap();
-        let sent = Sent { at: 5, arrived: Some(9), hosts: [0, 255], text: "a b".into(), ..Sent::default() };
-        let traffic = Traffic { messages: vec![sent], flushes: vec![Flush { host: 1, from: 2, until: 3 }] };
-        traffic.write(dir.path()).unwrap();
-        assert_eq!(Traffic::of(dir.path()), Some(traffic));
-        std::fs::write(dir.path().join(TRAFFIC_FILE), "1 2 *\t\n").unwrap();
-        assert_eq!(Traffic::of(dir.path()), None);
+    pub fn finish(mut self, kernel: &mut Kernel) -> Option<Traffic> {
+        self.collect(kernel);
+        (!self.has_gap).then_some(self.traffic)
     }
 }

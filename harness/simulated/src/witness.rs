@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_facts::activity::Location;
 use squall_kernel::address::HARNESS;
 use squall_kernel::numbers::FTRUNCATE;
-use squall_kernel::{BEGIN, Call, Kernel, Life, Shared};
+use squall_kernel::{BEGIN, Call, Kernel, Life, Shared, State};
 
 use crate::backtrace::Symbols;
 use crate::disk::Loss;
@@ -46,8 +46,10 @@ pub struct Witnessed {
     pub losses: Vec<Loss>,
     /// The threads of nodes that waited for long without a timeout.
     pub blocked: Vec<Blocked>,
-    /// The goroutines that waited for a lock or to send at the last look, if everything is witnessed.
-    pub goroutines: Vec<Blocked>,
+    /// If everything is witnessed: the goroutines that waited at the last look, and the threads that did with a timeout.
+    pub waiting: Vec<Blocked>,
+    /// Each stack with which a thread or goroutine was ever seen to wait, and the longest such wait.
+    pub places: Vec<(Vec<Location>, u64)>,
     /// The latest lost replies, in order.
     pub replies: Vec<LostReply>,
     /// For each file that nodes have written, by its path in the run's folder: the time and the size after each write.
@@ -110,9 +112,30 @@ pub struct Blocked {
     pub since: u64,
     /// When it was last seen to wait.
     pub until: u64,
+    /// The timeout of its call.
+    #[serde(default)]
+    pub timeout: Option<u64>,
     /// Its frames, the innermost first, if everything is witnessed.
     #[serde(default)]
     pub stack: Vec<Location>,
+}
+
+impl Blocked {
+    fn of(state: &Shared, place: usize, symbols: Option<&mut Symbols>) -> Blocked {
+        let (kernel, thread) = (&state.kernel, &state.kernel.threads[place]);
+        let process = &kernel.processes[usize::from(thread.process)];
+        Blocked {
+            stack: symbols.map(|it| it.stack(state, place, None)).unwrap_or_default(),
+            host: process.host,
+            process: process.id,
+            program: String::from_utf8_lossy(process.name.bytes()).into_owned(),
+            call: call_name(saved_frame(&state.stacks[place]).call().number),
+            peer: kernel.awaited_peer(place),
+            since: thread.since.saturating_sub(BEGIN),
+            until: kernel.now - BEGIN,
+            timeout: kernel.call_times(place).1,
+        }
+    }
 }
 
 /// A reply that the fault `lost-reply` has discarded.
@@ -134,8 +157,9 @@ pub(crate) struct Witness {
     next_survey: u64,
     /// By the thread's id and the beginning of the wait.
     blocked: BTreeMap<(u32, u64), Blocked>,
-    /// By the id of the process and the stack pointer.
-    goroutines: BTreeMap<(u32, u64), Blocked>,
+    /// By the id of the process and a goroutine's stack pointer or a thread's id.
+    waiting: BTreeMap<(u32, u64), Blocked>,
+    places: BTreeMap<Vec<Location>, u64>,
     writes: BTreeMap<String, Vec<(u64, u64)>>,
     /// The time of the last write to each file, and the size after it, by its name and inode.
     latest: BTreeMap<(String, u64), (u64, u64)>,
@@ -156,19 +180,10 @@ impl Witness {
             if !is_long || process.life != Life::Alive || process.host == HARNESS {
                 continue;
             }
-            let blocked = || Blocked {
-                stack: symbols.as_mut().map(|it| it.stack(state, place, None)).unwrap_or_default(),
-                host: process.host,
-                process: process.id,
-                program: String::from_utf8_lossy(process.name.bytes()).into_owned(),
-                call: call_name(saved_frame(&state.stacks[place]).call().number),
-                peer: kernel.awaited_peer(place),
-                since: thread.since.saturating_sub(BEGIN),
-                until: kernel.now - BEGIN,
-            };
+            let blocked = || Blocked::of(state, place, symbols.as_deref_mut());
             self.blocked.entry((thread.id, thread.since)).or_insert_with(blocked).until = kernel.now - BEGIN;
         }
-        symbols.into_iter().for_each(|symbols| self.survey_goroutines(kernel, symbols));
+        symbols.into_iter().for_each(|symbols| self.survey_places(state, symbols));
         // Only the waits that last until the end of a run matter.
         if self.blocked.len() > WAITS_MAX {
             self.blocked.retain(|_, blocked| blocked.until == kernel.now - BEGIN);
@@ -177,20 +192,44 @@ impl Witness {
         self.next_survey
     }
 
-    fn survey_goroutines(&mut self, kernel: &Kernel, symbols: &mut Symbols) {
-        let (earlier, until) = (std::mem::take(&mut self.goroutines), kernel.now - BEGIN);
+    fn survey_places(&mut self, state: &Shared, symbols: &mut Symbols) {
+        let kernel = &state.kernel;
+        let (earlier, until) = (std::mem::take(&mut self.waiting), kernel.now - BEGIN);
+        let mut untimed = Vec::new();
+        for (place, thread) in kernel.thread_places().map(|place| (place, &kernel.threads[place])) {
+            let process = &kernel.processes[usize::from(thread.process)];
+            if thread.state == State::Waiting && process.life == Life::Alive && process.host != HARNESS {
+                match Blocked::of(state, place, Some(symbols)) {
+                    wait @ Blocked { timeout: None, .. } => untimed.push(wait),
+                    wait => drop(self.waiting.insert((process.id, thread.id.into()), wait)),
+                }
+            }
+        }
         for it in
             kernel.processes[kernel.places()].iter().filter(|it| it.life == Life::Alive && it.host != HARNESS)
         {
-            for (sp, call, stack) in symbols.stuck_goroutines(it) {
+            for (sp, call, stack) in symbols.waiting_goroutines(it) {
                 let since =
                     earlier.get(&(it.id, sp)).filter(|old| old.stack == stack).map_or(until, |old| old.since);
                 let (program, call) =
                     (String::from_utf8_lossy(it.name.bytes()).into_owned(), call.to_owned());
-                let blocked =
-                    Blocked { host: it.host, process: it.id, program, call, peer: None, since, until, stack };
-                self.goroutines.insert((it.id, sp), blocked);
+                let blocked = Blocked {
+                    host: it.host,
+                    process: it.id,
+                    program,
+                    call,
+                    peer: None,
+                    since,
+                    until,
+                    timeout: None,
+                    stack,
+                };
+                self.waiting.insert((it.id, sp), blocked);
             }
+        }
+        for wait in self.waiting.values().chain(&untimed) {
+            let longest = self.places.entry(wait.stack.clone()).or_default();
+            *longest = (until - wait.since).max(*longest);
         }
     }
 
@@ -232,9 +271,10 @@ impl Witness {
         replies.sort_by_key(|reply| reply.at);
         let (blocked, writes) = (self.blocked.values().cloned().collect(), self.writes.clone());
         let (cuts, held) = (self.cuts.clone(), self.held.clone());
-        let goroutines = self.goroutines.values().cloned().collect();
+        let (waiting, places) =
+            (self.waiting.values().cloned().collect(), Vec::from_iter(self.places.clone()));
         let witnessed =
-            Witnessed { losses: losses.to_vec(), blocked, goroutines, replies, writes, cuts, held };
+            Witnessed { losses: losses.to_vec(), blocked, waiting, places, replies, writes, cuts, held };
         std::fs::write(dir.join(WITNESS_FILE), serde_json::to_vec(&witnessed)?)
     }
 }

@@ -451,8 +451,10 @@ impl<'a> World<'a> {
         let asking = self.state.kernel.process();
         let started = postcard::from_bytes(self.state.message.get())
             .map_err(|_| io::Error::from_raw_os_error(libc::EINVAL))
-            .inspect(|(start, _)| monitor.visitor.saw(start))
-            .and_then(|(start, contained): (Start, InContainer)| self.start(&start, &contained, asking));
+            .and_then(|(mut start, contained): (Start, InContainer)| {
+                monitor.starting(&mut start);
+                self.start(&start, &contained, asking)
+            });
         match started {
             Ok(thread) => i64::from(self.state.kernel.threads[thread].id),
             Err(e) => -i64::from(e.raw_os_error().unwrap_or(libc::EIO)),

@@ -91,7 +91,7 @@ pub fn in_full(run: &Run<'_>, check: &str, anomaly: &Anomaly) -> Markup {
     let proof = Proof::of(anomaly, run.history.len());
     html! {
         article {
-            h3 { (inert(&anomaly.kind)) " " span.soft { "found by " (inert(check)) } }
+            h3 title={ "Check: " (inert(check)) } { (crate::plain::heading(anomaly)) }
             div.explanation { (linked(&cut(&anomaly.explanation, EXPLAINED))) }
             @if let Some(pictured) = ops.get(..ops.len().min(PICTURED)).filter(|ops| !ops.is_empty()) {
                 (table(run, &ops))
@@ -137,7 +137,7 @@ fn row(run: &Run<'_>, op: &Op<'_>, first: &Op<'_>) -> Markup {
         tr data-op=(op.index) {
             td.num { a href={"#op=" (op.index)} { "#" (op.index) } }
             td { code { (operation(op)) } @if !noted.is_empty() { br; span.soft { (noted) } } (logs::beside(run, op)) }
-            td { span.chip.(outcome(op.outcome)) { (outcome(op.outcome)) } }
+            td { span.chip.(outcome(op.outcome)) { (outcome(op.outcome).replace("info", "unknown")) } }
             td.num.tight { (at(op.start)) }
             td.num.tight { @if op.end == u64::MAX { "never completed" } @else { (duration(op.end - op.start)) } }
             td { (op.process) (node) }

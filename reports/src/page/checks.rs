@@ -37,7 +37,7 @@ fn check(v: &Verdict) -> Markup {
     html! {
         details.check {
             summary {
-                span.name { (inert(&v.check)) } " " (valid_chip(v.valid))
+                span.name title=(inert(&v.check)) { @if v.check == "vacuity" { "enough was tested" } @else { (inert(&v.check)) } } " " (valid_chip(v.valid))
                 span.soft { " " (prose(&cut(reason, 160), false)) @if let Some(a) = &v.algorithm { " (" (inert(a)) ")" } }
             }
             @if !v.warnings.is_empty() {
@@ -73,7 +73,7 @@ fn by_function(run: &Run<'_>) -> Markup {
         div.scroll { table {
             thead { tr {
                 th scope="col" { "Function" }
-                @for name in ["Count", "ok", "fail", "info", "Median", "95 %", "99 %", "Longest"] { th.right scope="col" { (name) } }
+                @for name in ["Count", "ok", "fail", "unknown", "Median", "95 %", "99 %", "Longest"] { th.right scope="col" { (name) } }
                 @if open_load { th.right scope="col" { "Median incl. queueing" } th.right scope="col" { "99 % incl. queueing" } }
             } }
             tbody { @for ((f, c), (sent, due)) in &rows { tr {
@@ -95,7 +95,7 @@ fn errors(run: &Run<'_>) -> Markup {
     let text = |g: &Json, key: &str| inert(g.get(key).and_then(Json::as_str).unwrap_or_default());
     let number = |g: &Json, key: &str| g.get(key).and_then(Json::as_u64).unwrap_or_default();
     html! {
-        h3 { "Errors of fail and info operations" }
+        h3 { "Errors of operations" }
         div.scroll { table {
             thead { tr { th.right scope="col" { "Count" } th scope="col" { "Function" } th scope="col" { "Outcome" } th scope="col" { "Reason" } th scope="col" { "First" } th scope="col" { "Example" } } }
             tbody { @for g in groups { tr {

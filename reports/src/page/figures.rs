@@ -28,7 +28,7 @@ pub fn section(run: &Run<'_>) -> Markup {
             @if let Some(svg) = cluster::lanes(run) {
                 figure.plot.wide {
                     figcaption { "Cluster " span { "leaders (dark bars), faults and operation outcomes per node" } }
-                    (legend(&[("ok", OK), ("fail", FAIL), ("info", INFO)]))
+                    (legend(&[("ok", OK), ("fail", FAIL), ("unknown", INFO)]))
                     (PreEscaped(svg))
                 }
             }
@@ -40,12 +40,12 @@ pub fn section(run: &Run<'_>) -> Markup {
             }
             figure.plot.wide {
                 figcaption { "Throughput " span { "operations per second by outcome, " (each) } }
-                (legend(&[("ok", OK), ("fail", FAIL), ("info", INFO)]))
+                (legend(&[("ok", OK), ("fail", FAIL), ("unknown", INFO)]))
                 (PreEscaped(rate(h, run.span, width, &bands, 200)))
             }
             figure.plot.wide {
                 figcaption { "Latency " span { "of every operation; overlapping marks are drawn once. Rings: operations of an anomaly" } }
-                (legend(&[("ok (dots)", OK), ("fail (×)", FAIL), ("info (+)", INFO)]))
+                (legend(&[("ok (dots)", OK), ("fail (×)", FAIL), ("unknown (+)", INFO)]))
                 (PreEscaped(raw(h, run.span, &bands, &run.proof, 300)))
             }
             figure.plot.wide {

@@ -27,6 +27,7 @@ mod past;
 mod proof;
 mod prose;
 mod run;
+mod sequence;
 pub mod site;
 mod spacetime;
 mod story;

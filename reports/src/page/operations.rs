@@ -53,7 +53,7 @@ pub fn section(run: &Run<'_>) -> Markup {
             h2 { "Operations" }
             @if held < total {
                 p.soft {
-                    "This page includes " (count(held as u64)) " of " (count(total as u64)) " operations: every fail and info, every operation of an anomaly and its neighbours, "
+                    "This page includes " (count(held as u64)) " of " (count(total as u64)) " operations: every one that did not succeed, every operation of an anomaly and its neighbours, "
                     "and an even sample of the others. The run's history has all of them."
                 }
             } @else { p.soft { "All " (count(total as u64)) " operations. To link to one, add " code { "#op=12" } " to this page's URL." } }
@@ -61,7 +61,7 @@ pub fn section(run: &Run<'_>) -> Markup {
             div.tools id="tools" hidden {
                 label { "Find " input type="search" id="find" placeholder="value, node, error, #number"; }
                 label { "Outcome " select id="outcome" {
-                    option value="" { "all" } option value="0" { "ok" } option value="1" { "fail" } option value="2" { "info" }
+                    option value="" { "all" } option value="0" { "ok" } option value="1" { "fail" } option value="2" { "unknown" }
                     option value="proof" { "of an anomaly ◆" }
                 } }
                 label { "Function " select id="function" { option value="" { "all" } } }

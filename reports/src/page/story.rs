@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::hunt::href;
 use super::prose;
-use crate::story::calls::{clauses, place};
+use crate::story::calls::{place, rows};
 use crate::story::{Excerpt, Step, StepKind, Story};
 use crate::text::{at, inert, percent};
 
@@ -30,7 +30,7 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
         div.scroll { table.story { tbody { @for (number, time, step) in story.numbered() { tr.decisive[step.fields.decisive] {
             td.right.num.soft { (number) "." }
             td.right.num style="white-space:nowrap" { (time) }
-            td style="white-space:normal;overflow-wrap:anywhere" { (cell(step, is_this_run)) }
+            td style="white-space:normal;overflow-wrap:anywhere" { (cell(step, number, is_this_run)) }
         } } } } }
         @for note in story.footnotes() { p.soft { (prose(&note, false)) } }
         p.soft {
@@ -41,16 +41,18 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
             ", which has " (story.size()) ". "
             a href=(href(&format!("{prefix}{}", story.campaign))) { "Its campaign" }
         }
+        (super::sequence::diagram(story))
         @if !story.rising.is_empty() { (rising(story)) }
     }
 }
 
-fn cell(Step { kind, text, node, fields, .. }: &Step, has_links: bool) -> Markup {
-    let list = |calls| html! { ol { @for clause in clauses(calls) { li { (prose(&clause, false)) } } } };
+fn cell(step @ Step { kind, text, fields, .. }: &Step, number: u32, has_links: bool) -> Markup {
+    let list = |calls| html! { ul { @for (deed, place) in rows(calls) { li { (prose(&deed, false)) " " small.soft { (prose(&place, false)) } } } } };
     html! {
         @if fields.decisive { b { "Start here. " } }
-        @match kind {
-            StepKind::Fault | StepKind::Anomaly => b { (prose(text, has_links)) },
+        @match (kind, step.around_calls()) {
+            (_, Some((before, after))) => { (prose(&format!("{before}{after}:"), has_links)) (list(&fields.calls)) },
+            (StepKind::Fault | StepKind::Anomaly, _) => b { (prose(text, has_links)) },
             _ => (prose(text, has_links)),
         }
         @if !fields.twin_calls.is_empty() { details {
@@ -66,8 +68,8 @@ fn cell(Step { kind, text, node, fields, .. }: &Step, has_links: bool) -> Markup
                     @if location.line == Some(*number) { mark { (line) } } @else { (line) }
                 } }
             }
-            @if let (Some(time), Some(node)) = (fields.call_at_nanos, node) {
-                div.soft { "For a debugger, replay the smallest run with " code { "--node " (inert(node)) " --stop-at " (time / 1000) "us" } }
+            @if fields.call_at_nanos.is_some() {
+                div.soft { "For a debugger, replay the smallest run with " code { "--stop-at-step " (number) " --gdb" } }
             }
         } }
     }

@@ -92,7 +92,7 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>], proof: &Proof) -> String {
     };
     format!(
         "<figure class=\"plot wide\"><figcaption>Around the anomaly <span>one row per process; outlined: \
-         operations of the anomaly; an info (dashed) may take effect at any later \
+         operations of the anomaly; one with an unknown outcome (dashed) may take effect at any later \
          time{numbered}</span></figcaption><svg viewBox=\"0 0 {WIDTH} {}\" role=\"img\" \
          aria-label=\"Operations by process around the anomaly; the table above lists those that prove \
          it\">{svg}</svg></figure>{omitted}",

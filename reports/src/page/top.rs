@@ -1,7 +1,5 @@
 //! The report's header (verdict, reason, key figures) and its section on reproducing the run.
 
-use std::collections::BTreeSet;
-
 use maud::{Markup, html};
 use serde_json::Value as Json;
 use squall_checkers::Valid;
@@ -73,20 +71,9 @@ fn expectation(run: &Run<'_>) -> Option<String> {
         }
     };
     let kinds = inert(&kinds);
-    Some(match run.result.outcome {
-        RunOutcome::Pass => {
-            let anomalies = run.result.checks.values().flat_map(|check| &check.anomalies);
-            let found: BTreeSet<&str> = anomalies.map(|anomaly| &*anomaly.kind).collect();
-            // The kind of a violated property is its name, which alone would read as the opposite.
-            format!(
-                "This campaign expects what it found: the anomaly “{}”.",
-                inert(&Vec::from_iter(found).join("”, “"))
-            )
-        }
-        RunOutcome::Fail | RunOutcome::Unknown | RunOutcome::Error => {
-            format!("This campaign is expected to find {kinds}, and {beside}.")
-        }
-    })
+    // The headline has what was found.
+    (run.result.outcome != RunOutcome::Pass)
+        .then(|| format!("This campaign is expected to find {kinds}, and {beside}."))
 }
 
 fn facts(run: &Run<'_>) -> Markup {
@@ -106,7 +93,7 @@ fn facts(run: &Run<'_>) -> Markup {
             @if r.workload != "own" { div { dt { "workload" } dd { (inert(&r.workload)) } } }
             @if !consistency.is_empty() { div { dt { "checked against" } dd { (inert(consistency)) } } }
             @if let Some(h) = header {
-                div { dt { "cluster" } dd { (counted(h.nodes.len() as u64, "node")) ", " (h.concurrency) " processes" } }
+                div { dt { "cluster" } dd { (counted(h.nodes.len() as u64, "node")) ", " (counted(h.concurrency as u64, "client")) } }
             }
             div { dt { "seed" } dd { (r.seed) } }
             div { dt { "length" } dd { (duration(run.span.1 - run.span.0)) } }

@@ -8,6 +8,8 @@ use crate::text::{at, counted, duration, shorten};
 pub(super) const ONLY_HERE: &str = "†";
 /// A call has its own time if it comes so many nanoseconds after the one before.
 const LATER: u64 = 10_000_000;
+/// The number of reads in a row that are named.
+const PARTS: usize = 16;
 
 fn line(Location { file, line, is_approximate, .. }: &Location) -> String {
     let onward = if *is_approximate { " ff." } else { "" };
@@ -22,36 +24,40 @@ pub(crate) fn place(location: &Location) -> String {
 }
 
 pub(super) fn places(locations: &[Location]) -> String {
-    Vec::from_iter(locations.iter().map(place)).join(", within ")
+    Vec::from_iter(locations.iter().map(place)).join(" ← ")
 }
 
-/// One clause for each call. Each names only the frames that the call before it did not have.
-pub(crate) fn clauses(calls: &[Call]) -> Vec<String> {
+/// For each call, what it does and where. A place lacks the outer frames that the call before it has had.
+pub(crate) fn rows(calls: &[Call]) -> Vec<(String, String)> {
     let (mut known, mut time): (&[Location], _) = (&[], None);
     let mut all = Vec::new();
-    for call in calls {
-        let new = &call.locations[..call.locations.iter().take_while(|it| !known.contains(it)).count()];
-        let place = match new {
-            [] => String::new(),
-            [only] if only.line.is_some() && known.first().is_some_and(|it| it.function == only.function) => {
-                format!(" [{}]", line(only))
-            }
-            _ => format!(" [{}]", places(new)),
-        };
+    for call @ Call { locations, .. } in calls {
+        let news = locations.iter().rposition(|it| !known.contains(it)).map_or(1, |last| last + 1);
         let is_late = time.replace(call.at_nanos).is_some_and(|before| call.at_nanos > before + LATER);
         let when = if is_late { format!("at {} ", at(call.at_nanos)) } else { String::new() };
-        all.push(format!(
-            "{when}{}{}{}{place}",
-            deed(call),
-            remark(call),
-            if call.only_here { ONLY_HERE } else { "" }
+        let mark = if call.only_here { ONLY_HERE } else { "" };
+        all.push((
+            format!("{when}{}{}{mark}", deed(call), remark(call)),
+            places(&locations[..news.min(locations.len())]),
         ));
-        known = &call.locations;
+        known = if locations.is_empty() { known } else { locations };
     }
     all
 }
 
-fn deed(Call { verb, peer, serves, file, amount, offset, text, error, .. }: &Call) -> String {
+pub(crate) fn clauses(calls: &[Call]) -> Vec<String> {
+    rows(calls)
+        .into_iter()
+        .map(|(deed, place)| if place.is_empty() { deed } else { format!("{deed} [{place}]") })
+        .collect()
+}
+
+fn listed(parts: &[String], [open, close]: [char; 2]) -> String {
+    let named = parts.iter().take(PARTS).map(|it| format!("{open}{}{close}", shorten(it, 40)));
+    Vec::from_iter(named.chain((parts.len() > PARTS).then(|| "…".to_owned()))).join(", ")
+}
+
+fn deed(Call { verb, peer, serves, file, amount, offset, text, parts, error, .. }: &Call) -> String {
     let (peer, bytes) = (peer.as_deref().unwrap_or_default(), counted(*amount, "byte"));
     let file = if file == "." { "its data folder".to_owned() } else { format!("`{file}`") };
     let data = match text.is_empty() {
@@ -60,6 +66,19 @@ fn deed(Call { verb, peer, serves, file, amount, offset, text, error, .. }: &Cal
         false => format!("“{text}” "),
     };
     let (word, rest) = match verb {
+        Verb::Read if !parts.is_empty() => ("read", format!("in this order {}", listed(parts, ['`', '`']))),
+        Verb::Receive if !parts.is_empty() => {
+            ("receive", format!("from {peer} in {} pieces: {}", parts.len(), listed(parts, ['“', '”'])))
+        }
+        Verb::Close if *amount > 0 => (
+            "close",
+            format!("descriptor {amount} a second time, which by now is another connection, with {peer}"),
+        ),
+        Verb::Crash if !peer.is_empty() => ("crash", format!("with {text} in a write to {peer}")),
+        Verb::Wait if text.contains("sleep") => return format!("has slept for {}", duration(*amount)),
+        Verb::Wait => return format!("has waited for {} in `{text}`", duration(*amount)),
+        Verb::Call => return format!("gets {} from `{text}`", error.as_deref().unwrap_or_default()),
+        Verb::Open if error.is_none() => ("create", format!("{file} with O_EXCL")),
         Verb::Send => (if *serves { "answer" } else { "send" }, format!("{data}to {peer}")),
         Verb::Receive if *amount == 0 && error.is_none() => {
             ("find", format!("its connection with {peer} closed"))
@@ -93,6 +112,14 @@ fn deed(Call { verb, peer, serves, file, amount, offset, text, error, .. }: &Cal
 fn remark(call: &Call) -> String {
     let words = match &call.remark {
         None => return String::new(),
+        Some(Remark::Abandoned(1)) => "this connection is never used again, nor closed".to_owned(),
+        Some(Remark::Abandoned(count)) => {
+            format!("this connection is never used again, nor closed; {count} end like that")
+        }
+        Some(Remark::GoesBack { number, earlier, at_nanos }) => format!(
+            "{number} comes after “{earlier}” of {}; in the passing twin this number only rises",
+            at(*at_nanos)
+        ),
         Some(Remark::NeverRead) => "never read there".to_owned(),
         Some(Remark::ReadAt(time)) => format!("read there at {}", at(*time)),
         Some(Remark::NeverAnswered) => "no reply is ever read".to_owned(),

@@ -1,7 +1,7 @@
 //! Words the events of a story.
 
 use squall_facts::activity::Location;
-use squall_facts::story::{Event, Request, SizeBefore, Unflushed};
+use squall_facts::story::{Event, Link, Request, SizeBefore, Unflushed};
 use squall_history::Outcome;
 
 use super::calls::{clauses, places};
@@ -25,13 +25,15 @@ impl Step {
             Event::Logged { .. } => StepKind::Log,
             Event::Elected => StepKind::Leader,
             Event::Crash { .. } => StepKind::Crash,
-            Event::Blocked { .. } => StepKind::Blocked,
+            Event::Blocked { .. } | Event::Stuck { .. } => StepKind::Blocked,
             Event::Calls { .. } => StepKind::Calls,
             Event::OnlyInTwin { .. } | Event::NeverWith { .. } | Event::NeverAgain { .. } => StepKind::Twin,
         };
         let mut fields = StepFields::default();
         match event.clone() {
-            Event::Hit { backtrace, .. } | Event::Blocked { backtrace, .. } => fields.locations = backtrace,
+            Event::Hit { backtrace, .. }
+            | Event::Blocked { backtrace, .. }
+            | Event::Stuck { backtrace, .. } => fields.locations = backtrace,
             Event::Calls { operation, calls, .. } => (fields.operation, fields.calls) = (operation, calls),
             Event::Operation { index, .. } | Event::Refusal { index, .. } => fields.operation = Some(index),
             Event::OnlyInTwin { operation, .. } | Event::MissingRequest { operation, .. } => {
@@ -40,10 +42,19 @@ impl Step {
             Event::NeverWith { operation, call, .. } => {
                 (fields.operation, fields.locations) = (Some(operation), call.locations)
             }
-            Event::NeverAgain { call, .. } => fields.locations = call.locations,
+            Event::NeverAgain { call, .. } => {
+                (fields.call_at_nanos, fields.locations) = (Some(call.at_nanos), call.locations)
+            }
             _ => {}
         }
         Step { text: sentence(event, node.as_deref()), at_nanos, node, kind, fields }
+    }
+
+    /// The words before and after its calls, if it has several and so reads better as a list.
+    pub(crate) fn around_calls(&self) -> Option<(&str, &str)> {
+        let calls = Some(&self.fields.calls).filter(|it| self.kind == StepKind::Calls && it.len() > 1)?;
+        let (before, after) = self.text.split_once(&clauses(calls).join("; "))?;
+        Some((before.trim_end_matches([' ', ',']), after.trim_end_matches('.')))
     }
 
     /// Adds to the step of an operation where its node has answered.
@@ -129,10 +140,13 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
             let last = optional(last_line, |line| format!(" Its log ends: {}", shorten(line, LINE)));
             format!("{}.{last}", shorten(description, LINE))
         }
-        Event::Blocked { program, call, waited, passing_runs: 0, backtrace, .. } => format!(
-            "From now on, a goroutine of `{program}`{on} is seen to wait in `{call}`, for the remaining {}.{}",
+        Event::Stuck { call, count, timeout, waited, backtrace } => format!(
+            "From now on, {}{on} is seen to wait in `{call}`{}, for the remaining {} of the run. It is in {}.{}",
+            if timeout.is_some() { "a thread" } else { "a goroutine" },
+            optional(timeout, |it| format!(" with a timeout of {}", duration(*it))),
             duration(*waited),
-            optional(&backtrace.first(), |_| format!(" It is in {}.", places(backtrace)))
+            places(backtrace),
+            optional(&(*count > 1).then_some(count), |count| format!(" In the end, {count} wait there.")),
         ),
         Event::Blocked { program, call, peer, waited, passing_runs, backtrace } => format!(
             "A thread of `{program}`{on} blocks in `{call}`{}, without a timeout, and still waits {} later. No thread \
@@ -141,14 +155,18 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
             duration(*waited),
             backtrace_sentence(backtrace),
         ),
-        Event::Calls { operation, calls, more } => {
-            let more =
-                if *more > 0 { format!(" ({} not shown)", counted(*more, "call")) } else { String::new() };
-            format!(
-                "{}{node} {}{more}.",
-                optional(operation, |it| format!("For #{it}, ")),
-                clauses(calls).join("; ")
-            )
+        Event::Calls { operation, is_after, calls, more, link } => {
+            let more = optional(&(*more > 0).then_some(*more), |more| {
+                format!(" ({} not shown)", counted(*more, "call"))
+            });
+            let link = optional(link, |link| match link {
+                Link::Thread(it) => format!(", on the thread that later serves #{it},"),
+                Link::Key(it) => format!(", with the key of #{it},"),
+                Link::Connection(it) => format!(", on a connection that it later uses for #{it},"),
+            });
+            let during =
+                optional(operation, |it| format!("{} #{it}, ", if *is_after { "After" } else { "During" }));
+            format!("{during}{node}{link} {}{more}.", clauses(calls).join("; "))
         }
         Event::NeverWith { operation, value, call } => format!(
             "In the passing twin, {node} now {}. Here no such call ever has {value}, the value of #{operation}.",

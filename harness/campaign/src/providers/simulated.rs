@@ -83,6 +83,10 @@ pub struct Inspection {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub visit: Option<Visit>,
+    /// Further variables for the nodes' programs.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub variables: Vec<(String, String)>,
 }
 
 /// Names become folders of the run, so they must be plain and distinct.
@@ -123,6 +127,7 @@ impl SimulationOptions {
         self.amendment.iter().for_each(|amendment| amendment.apply(&mut controls));
         if let Some(inspect) = &self.inspect {
             visit(&mut controls, inspect.visit.clone());
+            squall_simulated::internal::set_node_variables(&mut controls, inspect.variables.clone());
             controls.origin = Duration::from_nanos(inspect.origin);
             controls.trace.clone_from(&inspect.trace);
             controls.stop = inspect.stop.map(|(node, at)| (node, Duration::from_nanos(at)));

@@ -8,7 +8,7 @@ use squall_history::{
     History, MESSAGES_FILE, SeenMessage, Spoken, TALK_FILE, read_messages, read_talk, write_messages,
 };
 use squall_reports::Message;
-use squall_simulated::internal::Traffic;
+use squall_simulated::internal::{Recording, Sent};
 
 /// The margin around an anomaly's operations, in nanoseconds. Long enough for one or two elections.
 const AROUND: u64 = 1_000_000_000;
@@ -30,14 +30,17 @@ pub(super) fn talk(dir: &Path) -> Vec<Message> {
 
 /// Stores the messages between the nodes of a simulation as a real network's are, if its traffic is on record.
 pub(super) fn keep_simulated(dir: &Path, history: &History) -> std::io::Result<()> {
-    let Some((traffic, run)) = Traffic::of(dir).zip(history.run.as_deref()) else { return Ok(()) };
+    let Some(run) = history.run.as_deref() else { return Ok(()) };
     let origin = squall_simulated::origin(run.started_unix_nanos);
-    let seen = traffic.messages.iter().filter_map(|m| {
+    let seen = |m: &Sent| {
         let [from, to] = m.hosts.map(|host| run.nodes.get(usize::from(host)).map(|node| node.name.clone()));
         let took = m.arrived.map(|at| (at - m.at) / 1000);
         Some(SeenMessage { sent: m.at.checked_sub(origin)?, took, from: from?, to: to?, bytes: m.bytes })
+    };
+    let written = Recording::with_traffic(dir, |traffic| {
+        write_messages(traffic.messages.iter().filter_map(seen), File::create(dir.join(MESSAGES_FILE))?)
     });
-    write_messages(seen, File::create(dir.join(MESSAGES_FILE))?)
+    written.unwrap_or(Ok(()))
 }
 
 /// The messages around the anomalies. Empty if there are no anomalies or no recorded messages.

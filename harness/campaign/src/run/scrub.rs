@@ -21,7 +21,7 @@ use self::entries::{Texts, masked_log};
 use super::ending::Ending;
 use super::execute::Log;
 use crate::store;
-use squall_simulated::internal::{ACTIVITY_FILE, WITNESS_FILE};
+use squall_simulated::internal::WITNESS_FILE;
 
 /// squall has written these without secrets, and compares their paths and digests later.
 const OWN_FILES: [&str; 6] = [
@@ -103,7 +103,7 @@ fn document(path: &Path, mask: &Mask) -> io::Result<()> {
     // A kill may have cut it.
     let Ok(mut json) = serde_json::from_slice(&bytes) else { return tree(path, mask, 0) };
     // The witness has names of files, which no check compares.
-    if path.ends_with(WITNESS_FILE) || path.ends_with(ACTIVITY_FILE) {
+    if path.ends_with(WITNESS_FILE) {
         for_each_text(&mut json, &mut |text| *text = mask.text(text));
     }
     Texts::new(mask).field(&mut json);

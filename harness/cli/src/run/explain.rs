@@ -53,8 +53,12 @@ pub(crate) fn explain(registry: &Registry, flags: &ArgMatches) -> anyhow::Result
     }
     let options = ExplainOptions { store, time_limit, again };
     runtime()?.block_on(interruptible(async |stop| {
+        let told = |story: &Story, folder: &Path| match format {
+            Format::Human => Ok(print(&(story.text() + "\n")).map(|()| print_paths(story, folder))?),
+            Format::Json => Ok(()),
+        };
         let (folder, story) =
-            squall_search::internal::explain(registry, &run, &options, stop, &Console).await?;
+            squall_search::internal::explain(registry, &run, &options, stop, &Console, told).await?;
         let Some(mut story) = story else { return Ok(Exit::Unknown) };
         if let Some(to) = &to {
             let warning = export(registry, (&folder, &story), (to, &options.store), stop).await?;
@@ -65,14 +69,11 @@ pub(crate) fn explain(registry: &Registry, flags: &ArgMatches) -> anyhow::Result
                 report.display()
             ));
         }
-        match format {
-            Format::Human => print(&(story.text() + "\n")).map(|()| print_paths(&story, &folder))?,
-            Format::Json => {
-                for path in [&mut story.run, &mut story.campaign] {
-                    *path = folder.join(&*path).to_string_lossy().into_owned();
-                }
-                print_json(&story)?;
+        if format == Format::Json {
+            for path in [&mut story.run, &mut story.campaign] {
+                *path = folder.join(&*path).to_string_lossy().into_owned();
             }
+            print_json(&story)?;
         }
         Ok(Exit::Valid)
     }))
@@ -87,17 +88,20 @@ pub(super) fn print_story(story: &Story, folder: &Path) {
 fn print_paths(story: &Story, folder: &Path) {
     note(&format!("campaign: {}", folder.join(&story.campaign).display()));
     note(&format!("report: {}", folder.join(&story.run).join("report.html").display()));
-    let stops = story
-        .steps
-        .iter()
-        .zip(1..)
-        .filter_map(|(it, number)| Some((it, number, it.node.as_ref()?, it.fields.call_at_nanos?)));
-    if let Some((_, number, node, time)) = stops.min_by_key(|(step, ..)| !step.fields.decisive) {
-        let [run, node] = [&*folder.join(&story.run).to_string_lossy(), node].map(squall_cluster::shell_word);
-        let time = time / 1000;
-        note(&format!("a debugger at step {number}: squall replay {run} --node {node} --stop-at {time}us"));
+    let run = squall_cluster::shell_word(&folder.join(&story.run).to_string_lossy());
+    if let Some((number, node, time)) =
+        story.stops().min_by_key(|(it, ..)| !story.steps[it - 1].fields.decisive)
+    {
+        let (node, time) = (squall_cluster::shell_word(node), time / 1000);
+        note(&format!("a debugger: squall replay {run} --stop-at-step {number} --gdb"));
         note(&format!(
             "a command on the node then: squall replay {run} --node {node} --at {time}us --exec 'ls -l'"
+        ));
+    }
+    if squall_campaign::run::simulation::nearby(folder).is_none() {
+        let found = squall_cluster::shell_word(&folder.to_string_lossy());
+        note(&format!(
+            "before you change the code, so that a fix can be verified: squall replay {found} --nearby 200"
         ));
     }
 }

@@ -12,7 +12,7 @@ use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use squall_campaign::run::runtime;
 use squall_engine::units::parse_duration;
 use squall_reports::text::inert_lines;
-use squall_search::internal::{Look, visit};
+use squall_search::internal::{Look, step_of, visit};
 use squall_search::{ReplayOptions, StopAt};
 
 use super::{Console, interruptible};
@@ -24,12 +24,12 @@ use crate::{Exit, Refused, Registry, exit};
 const KILLED: u32 = 128 + 9;
 
 /// The flags for simulated runs.
-pub(crate) fn replay_flags() -> [Arg; 9] {
+pub(crate) fn replay_flags() -> [Arg; 12] {
     let flag = |name: &'static str, value: &'static str, help: &'static str| {
         Arg::new(name).long(name).value_name(value).help(help)
     };
     [
-        flag("nearby", "N", "Number of runs near a simulated failure. If it repeats, they measure its rate; if not, they search for it [default: none to measure, 200 to search]")
+        flag("nearby", "N", "Number of runs near a simulated failure. If it repeats, they measure its rate; if not, they search for it [default: none to measure, up to 200 to search]")
             .value_parser(value_parser!(u32).range(1..=1_000_000)),
         flag("time-limit", "TIME", "Time for the nearby runs [default: 5min; 8s if they cannot show a fix]").value_parser(parse_duration),
         flag("parallel", "N", "Nearby runs at a time [default: one for each processor]").value_parser(value_parser!(u16).range(1..=1024)),
@@ -38,12 +38,25 @@ pub(crate) fn replay_flags() -> [Arg; 9] {
         flag("stop-at-op", "N", "Stop a simulated node when this operation is invoked, until gdb attaches")
             .value_parser(value_parser!(u32))
             .conflicts_with("stop-at"),
+        flag("stop-at-step", "N", "Stop at the call of this step of the run's story, until gdb attaches")
+            .value_parser(value_parser!(usize))
+            .conflicts_with_all(["stop-at", "stop-at-op", "node", "exact", "env"]),
+        Arg::new("gdb").long("gdb").action(ArgAction::SetTrue).help("Start gdb on this terminal when the node stops"),
+        flag("env", "NAME=VALUE", "Set a variable, such as a log level, for the programs of simulated nodes").value_parser(variable).action(ArgAction::Append),
         flag("at", "TIME", "End a simulated run at this time of the report, and keep the nodes' files as they are then")
             .value_parser(parse_duration)
-            .conflicts_with_all(["stop-at", "stop-at-op", "trace", "nearby", "exact", "times"]),
+            .conflicts_with_all(["stop-at", "stop-at-op", "stop-at-step", "gdb", "env", "trace", "nearby", "exact", "times"]),
         flag("exec", "COMMAND", "With --at: first run this shell command on a node, while the others go on").requires("at"),
         flag("node", "NODE", "The node to stop or to run the command on [default: that of the operation, or the only one]"),
     ]
+}
+
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text
+        .split_once('=')
+        .filter(|(name, _)| !name.is_empty())
+        .ok_or("write a name and a value, such as LOG_LEVEL=debug")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 /// Repeats a stored run.
@@ -70,7 +83,15 @@ pub(crate) fn replay_with(
     let operation = flags.get_one("stop-at-op").copied().map(StopAt::Operation);
     options.stop_at = flags.get_one::<Duration>("stop-at").copied().map(StopAt::Time).or(operation);
     options.node = flags.get_one("node").cloned();
-    if options.node.is_some() && options.stop_at.is_none() {
+    options.gdb = flags.get_flag("gdb");
+    options.variables = flags.get_many("env").into_iter().flatten().cloned().collect();
+    if let Some(number) = flags.get_one("stop-at-step") {
+        let (smallest, node, at) = step_of(&args.run, *number)?;
+        (options.node, options.stop_at) = (Some(node), Some(StopAt::Time(at)));
+        return run(registry, &ReplayArgs { run: smallest, ..args.clone() }, options);
+    } else if options.gdb && options.stop_at.is_none() {
+        return Err(Refused::new("--gdb needs a place; add --stop-at-step, --stop-at or --stop-at-op").into());
+    } else if options.node.is_some() && options.stop_at.is_none() {
         return Err(
             Refused::new("--node says which node stops; say when with --stop-at or --stop-at-op").into()
         );

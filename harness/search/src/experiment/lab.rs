@@ -13,7 +13,7 @@ use squall_checkers::{Check as _, Valid};
 use squall_history::History;
 use squall_reports::internal::Sample;
 use squall_reports::{RunOutcome, RunResult};
-use squall_simulated::internal::TraceLevel;
+use squall_simulated::internal::{Recording, TraceLevel};
 use tokio::task::JoinSet;
 
 use super::slots::scratch_name;
@@ -281,8 +281,10 @@ impl<'a> Lab<'a> {
     }
 
     /// Runs a plan from its start into the new folder `dir`, with its report and all that the simulator sees.
-    pub async fn keep(&mut self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<RunResult> {
+    pub async fn keep(&mut self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<(RunResult, Recording)> {
         let runner = Runner { trace: TraceLevel::Everything, ..self.runner.clone() };
-        Ok(runner.keep(plan, dir, Pace::default().limit(plan, true), None).await?.result)
+        let ended = runner.keep(plan, dir.clone(), Pace::default().limit(plan, true), None).await;
+        let recording = Recording::take(&dir);
+        Ok((ended?.result, recording))
     }
 }

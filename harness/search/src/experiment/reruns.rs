@@ -105,7 +105,9 @@ impl<'a> Reruns<'a> {
         let ended = if self.result_only {
             self.runner.try_out(&plan, Place::Folder(dir), limit, look)?.await?
         } else {
-            let ended = self.runner.keep(&plan, dir.clone(), limit, Some(self.observer)).await?;
+            // A line of progress would overwrite the debugger's prompt.
+            let observer = (limit != Duration::MAX).then_some(self.observer);
+            let ended = self.runner.keep(&plan, dir.clone(), limit, observer).await?;
             ended.with_seen(|result| look(&dir, result, false))
         };
         self.pace.add(&ended.result, ended.took);

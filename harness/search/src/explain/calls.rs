@@ -9,13 +9,14 @@ use squall_reports::text::shorten;
 
 use super::exchanges::gist;
 use super::tell::Teller;
-use super::trails::{MARK_MIN, Trail, Trails, marks, words};
+use super::trails::{CLIENTS, MARK_MIN, Trail, Trails, words};
 use crate::run::logs::{mix, readable, template};
 
 /// The characters of a call's data, and of a line of a log.
-const CHARS: [usize; 2] = [80, 160];
-/// A message that waits so many nanoseconds for its reader is late.
+const CHARS: [usize; 2] = [110, 160];
+/// A message that waits so many nanoseconds for its reader is late, and a connection that rests so long is abandoned.
 const LATE: u64 = 3_000_000;
+const ABANDONED: u64 = 2_000_000_000;
 /// The most operations that a stall names.
 const MEANWHILE: usize = 3;
 
@@ -36,6 +37,7 @@ impl Trails {
                 first if first.starts_with('*') => template(gist(text).split(' ').next().unwrap_or_default()),
                 first => template(first),
             },
+            Verb::Call | Verb::Crash => template(text),
             _ => 0,
         };
         // The lines of JavaScript are exact only until it is compiled.
@@ -71,12 +73,22 @@ impl Trails {
         if let Trail::Operation(number) = self.trails[index] { Some(number) } else { None }
     }
 
+    /// Whether this reply is the last action on a connection whose process goes on for long.
+    pub fn is_abandoned(&self, index: usize) -> bool {
+        let (last, later) = (self.action(index), || self.activity.actions[index + 1..].iter());
+        last.verb == Verb::Receive
+            && last.host != CLIENTS
+            && last.socket.is_some_and(|it| !it.serves())
+            && later().all(|it| it.socket != last.socket)
+            && later().any(|it| it.process == last.process && it.at > last.at + ABANDONED)
+    }
+
     pub fn remark(&self, index: usize) -> Option<Remark> {
         let action = self.action(index);
         if action.verb == Verb::Stall {
             return Some(Remark::Meanwhile(self.meanwhile(index).into_iter().take(MEANWHILE).collect()));
         }
-        let socket = action.socket?;
+        let socket = action.socket.filter(|_| matches!(action.verb, Verb::Send | Verb::Receive))?;
         if action.amount == 0 {
             let sum = |end, verb| {
                 self.activity.actions[..index]
@@ -136,9 +148,11 @@ impl Trails {
 impl Teller<'_> {
     /// A long value that only this operation has.
     pub(super) fn mark(&self, op: &Op<'_>) -> Option<String> {
-        marks(self.history)
-            .into_iter()
-            .find_map(|(word, of)| (of == op.index && word.len() >= MARK_MIN).then_some(word))
+        self.trails?
+            .marks
+            .iter()
+            .find(|(word, of)| **of == op.index && word.len() >= MARK_MIN)
+            .map(|(word, _)| word.clone())
     }
 
     /// An action of this run or of its twin, without a remark.
@@ -170,6 +184,7 @@ impl Teller<'_> {
             text,
             error,
             locations,
+            parts: Vec::new(),
             only_here: false,
             remark: None,
         }

@@ -4,18 +4,19 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use squall_facts::activity::{Activity, Location};
+use squall_facts::activity::Location;
 use squall_reports::internal::Excerpt;
 use squall_reports::text::cut;
 use squall_secrets::{Mask, find, known};
 use squall_simulated::TARGET_FOLDER;
-use squall_simulated::internal::take_activity;
+use squall_simulated::internal::Recording;
 
 use crate::run::logs::entries;
 use crate::run::stored::secrets_read;
 
-/// The number of frames that are told.
-const FRAMES: usize = 3;
+/// The number of the project's frames that are told, and of those of a library that it calls.
+const FRAMES: usize = 5;
+const OF_LIBRARY: usize = 4;
 /// The lines before and after a location, and the characters of each.
 const AROUND: (u32, u32) = (7, 4);
 const LINE_MAX: usize = 200;
@@ -28,7 +29,6 @@ const EXTENSIONS: &str = "c h cc cpp cxx hh hpp rs go py js mjs cjs java kt scal
 
 pub(super) struct Code {
     description: PathBuf,
-
     /// The folder of the description, if there is one.
     project: Option<PathBuf>,
     files: OnceCell<Vec<PathBuf>>,
@@ -41,33 +41,38 @@ impl Code {
         Code { description: description.to_owned(), project, files: OnceCell::new() }
     }
 
-    /// Takes the activity of the run in `dir`. It quotes what programs never print, so the passwords in their files and sources are masked too.
-    pub fn activity(&self, dir: &Path) -> Option<Activity> {
-        let (mut activity, mut secrets) = (take_activity(dir)?, secrets_read(dir, &self.description));
-        let files = BTreeSet::from_iter(activity.stacks.iter().flatten().map(|it| &it.file));
+    /// The recording of the run in `dir` without secrets. It quotes what programs never print, so the passwords in their files and sources are masked too.
+    pub fn masked(&self, dir: &Path, mut recording: Recording) -> Recording {
+        let (Recording { traffic, activity }, mut secrets) =
+            (&mut recording, secrets_read(dir, &self.description));
+        let files =
+            BTreeSet::from_iter(activity.iter().flat_map(|it| &it.stacks).flatten().map(|it| &it.file));
         for (project, file) in files.into_iter().filter_map(|it| self.project.as_ref().zip(self.find(it))) {
             secrets.extend(find::in_file(&file, &find::small_file(&project.join(&file))));
         }
-        let mask = Mask::new(&secrets, &[]);
-        activity
-            .actions
-            .iter_mut()
-            .flat_map(|it| [&mut it.text, &mut it.file])
-            .for_each(|text| *text = mask.text(text));
-        Some(activity)
+        let mut mask = known::mask();
+        mask.extend(&Mask::new(&secrets, &[]));
+        let actions =
+            activity.iter_mut().flat_map(|it| &mut it.actions).flat_map(|it| [&mut it.text, &mut it.file]);
+        let messages = traffic.iter_mut().flat_map(|it| &mut it.messages).map(|it| &mut it.text);
+        actions.chain(messages).for_each(|text| *text = mask.text(text));
+        recording
     }
 
-    /// The frames worth telling, with short paths: those of the project, or else the innermost ones.
+    /// The frames worth telling, with short paths: the innermost ones of a library, and those of the project.
     pub fn locations(&self, stack: &[Location]) -> Vec<Location> {
         let own = stack.iter().filter_map(|it| {
             Some(Location { file: self.find(&it.file)?.display().to_string(), ..it.clone() })
         });
         let own = Vec::from_iter(own.take(FRAMES));
         let foreign = |it: &Location| {
-            let within = LIBRARIES.iter().find_map(|folder| it.file.rsplit_once(folder));
-            Location { file: within.map_or(&*it.file, |(_, rest)| rest).to_owned(), ..it.clone() }
+            // The folder's name stays, or a file of the project could be taken for this one.
+            let within = LIBRARIES.iter().find_map(|folder| it.file.rfind(folder));
+            Location { file: within.map_or(&*it.file, |at| &it.file[at + 1..]).to_owned(), ..it.clone() }
         };
-        if own.is_empty() { stack.iter().take(FRAMES).map(foreign).collect() } else { own }
+        let library = stack.iter().take_while(|it| self.find(&it.file).is_none());
+        let library = library.filter(|it| own.is_empty() || it.line.is_some()).take(OF_LIBRARY).map(foreign);
+        [library.collect(), own].concat()
     }
 
     /// The path within the project of a file that a program names.
@@ -147,8 +152,8 @@ mod tests {
         }
         let code = Code::of(&dir.path().join("project/t.yaml"));
         let at = |file: &str| Location { file: file.into(), line: Some(2), ..Location::default() };
-        let stack = [at("/venv/site-packages/src/app.py"), at("/image/src/app.py")];
-        assert_eq!(code.locations(&stack), [at("src/app.py")]);
+        let stack = [at("/venv/site-packages/app.py"), at("/image/src/app.py")];
+        assert_eq!(code.locations(&stack), [at("site-packages/app.py"), at("src/app.py")]);
         let lines = code.excerpt(&at("src/app.py")).unwrap().lines;
         assert!(!lines[0].1.contains("Swordfish") && lines[1] == (2, "connect()".into()), "{lines:?}");
         assert_eq!(["../outside.py", "t.yaml"].map(|file| code.excerpt(&at(file))), [None, None]);

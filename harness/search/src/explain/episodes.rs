@@ -7,18 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_facts::activity::{Action, Verb};
 use squall_facts::story::{Call, Event, Rank, Remark};
-use squall_history::Op;
+use squall_history::{History, Op};
 use squall_reports::internal::{Step, StepFields, StepKind};
 
+use super::sequences::reversals;
 use super::tell::{SAME_MOMENT, Teller};
 use super::trails::{CLIENTS, Trail, Trails};
 
-/// The most episodes of the anomaly's operations, of one of them, and of anything else.
-const OF_OPERATIONS: usize = 5;
-const OF_ONE: usize = 4;
-const OTHERS: usize = 3;
 /// The most calls of a step.
-pub(super) const CALLS: usize = 8;
+pub(super) const CALLS: usize = 10;
 /// An episode ends with a pause of so many nanoseconds, unless it waits for a reply.
 const PAUSE: u64 = 100_000_000;
 
@@ -42,7 +39,7 @@ pub(super) enum Weight {
 }
 
 /// The indexes of actions.
-type Episode = Vec<usize>;
+pub(super) type Episode = Vec<usize>;
 
 pub(super) struct Episodes<'a> {
     pub trails: &'a Trails,
@@ -52,21 +49,32 @@ pub(super) struct Episodes<'a> {
     usual: Option<BTreeSet<u64>>,
     operations: BTreeSet<u32>,
     /// The last actions before a fault has ended or held their process, the writes to files that have lost data, and a copy of the anomaly's value.
-    at_risk: BTreeSet<usize>,
+    pub at_risk: BTreeSet<usize>,
+    /// The kinds of lines that a timer logs. One that comes during an operation has nothing to do with it.
+    periodic: BTreeSet<u64>,
+    /// See [`reversals`].
+    reversals: BTreeMap<usize, (u64, usize)>,
+    pub history: &'a History,
 }
 
-fn changes_file(action: &Action) -> bool {
+pub(super) fn changes_file(action: &Action) -> bool {
     matches!(action.verb, Verb::Create | Verb::Write | Verb::Rename | Verb::Remove | Verb::Truncate)
 }
 
 impl Episodes<'_> {
     fn is_only_here(&self, index: usize) -> bool {
-        self.trails.action(index).verb != Verb::Stall
+        !matches!(self.trails.action(index).verb, Verb::Stall | Verb::Wait)
             && self.usual.as_ref().is_some_and(|it| !it.contains(&self.kinds[index]))
     }
 
-    fn is_of_anomaly(&self, index: usize) -> bool {
+    pub fn is_of_anomaly(&self, index: usize) -> bool {
         self.trails.operation(index).is_some_and(|it| self.operations.contains(&it))
+    }
+
+    fn is_within_operation(&self, index: usize) -> bool {
+        self.trails
+            .operation(index)
+            .is_some_and(|it| self.trails.action(index).at <= self.history.op(it as usize).end)
     }
 
     pub fn has_line(&self, index: usize) -> bool {
@@ -82,6 +90,12 @@ impl Episodes<'_> {
         match action.verb {
             _ if action.process == 0 => Weight::Nothing,
             Verb::Crash => Weight::Culprit,
+            _ if self.reversals.contains_key(&index) && self.is_of_anomaly(index) => Weight::Deviation,
+            Verb::Wait if self.trails.trails[index] == Trail::Other(index) => Weight::Nothing,
+            Verb::Wait => Weight::Routine,
+            Verb::Call | Verb::Close if !is_new => Weight::Nothing,
+            Verb::Call | Verb::Close if action.amount > 0 || action.error.is_some() => Weight::Deviation,
+            Verb::Log if self.periodic.contains(&self.kinds[index]) => Weight::Nothing,
             Verb::Stall => match self.trails.meanwhile(index) {
                 others if others.is_empty() || stack.is_empty() => Weight::Nothing,
                 others if self.is_of_anomaly(index) && !others.is_disjoint(&self.operations) => {
@@ -121,7 +135,10 @@ impl Episodes<'_> {
                 let is_request = action.verb == Verb::Receive
                     && action.amount > 0
                     && action.socket.is_some_and(|it| it.serves());
-                let awaits = last.verb == Verb::Stall || last.socket.is_some_and(|it| !it.serves());
+                let awaits = last.verb == Verb::Stall
+                    || action.verb == Verb::Wait
+                    || self.is_within_operation(index)
+                    || last.socket.is_some_and(|it| !it.serves());
                 (!is_request || last.verb == Verb::Receive) && (action.at < last.at + PAUSE || awaits)
             };
             match current.get(&key).filter(goes_on) {
@@ -139,7 +156,7 @@ impl Episodes<'_> {
     }
 
     /// Its most telling call: the first of the heaviest that has a line.
-    fn key(&self, episode: &[usize]) -> (Weight, bool, Reverse<usize>) {
+    pub fn key(&self, episode: &[usize]) -> (Weight, bool, Reverse<usize>) {
         episode.iter().map(|it| (self.weight(*it), self.has_line(*it), Reverse(*it))).max().unwrap_or((
             Weight::Nothing,
             false,
@@ -147,84 +164,13 @@ impl Episodes<'_> {
         ))
     }
 
-    /// The episodes of these operations, without those that only repeat another operation's.
-    fn of_operations<'e>(&self, all: &'e [Episode], ops: &[Op<'_>]) -> Vec<&'e Episode> {
-        let (mut chosen, mut shapes) = (Vec::new(), BTreeMap::new());
-        for op in ops {
-            let mut own =
-                Vec::from_iter(all.iter().filter(|it| self.trails.operation(it[0]) == Some(op.index)));
-            own.retain(|episode| {
-                let ((weight, has_line, _), host) = (self.key(episode), self.trails.action(episode[0]).host);
-                let has_remark = || episode.iter().take(CALLS).any(|it| self.trails.remark(*it).is_some());
-                match host {
-                    CLIENTS => {
-                        episode.iter().take(CALLS).any(|it| {
-                            matches!(self.trails.remark(*it), Some(Remark::Repeats(_) | Remark::ReplyTo(_)))
-                        }) && weight > Weight::Routine
-                    }
-                    _ => {
-                        weight > Weight::Routine
-                            || has_line
-                            || !self.trails.action(episode[0]).text.is_empty() && has_remark()
-                    }
-                }
-            });
-            own.sort_by_cached_key(|it| Reverse(self.key(it)));
-            own.retain(|episode| {
-                let host = self.trails.action(episode[0]).host;
-                let shape = BTreeSet::from_iter(episode.iter().map(|it| self.kinds[*it]));
-                let (first, first_host, count) = shapes.entry(shape).or_insert((*op, host, 0));
-                *count += 1;
-                let overlaps =
-                    first.start < op.end && op.start < first.end && self.key(episode).0 > Weight::Routine;
-                *count == 1
-                    || *count == 2 && if first.index == op.index { host == *first_host } else { overlaps }
-            });
-            chosen.extend(own.into_iter().take(OF_ONE));
-        }
-        chosen.sort_by_cached_key(|it| Reverse(self.key(it).0));
-        chosen.truncate(OF_OPERATIONS);
-        chosen
-    }
-
-    /// Episodes from this time on with an unusual kind of call that the `told` ones lack.
-    fn others<'e>(&self, all: &'e [Episode], told: &[&Episode], from: u64) -> Vec<&'e Episode> {
-        let told_actions = || told.iter().copied().flatten().map(|it| self.trails.action(*it));
-        let mut seen = BTreeSet::from_iter(told.iter().copied().flatten().map(|it| self.kinds[*it]));
-        let is_explained = told.iter().any(|it| self.key(it).0 >= Weight::Symptom);
-        let is_related = |action: &Action| {
-            told_actions().any(|it| {
-                !action.file.is_empty() && [&it.file, &it.text].contains(&&action.file)
-                    || it.socket.is_some() && it.socket == action.socket
-            })
+    /// Its calls, with reads in a row from one place as one.
+    fn groups<'e>(&self, episode: &'e [usize]) -> Vec<&'e [usize]> {
+        let read = |it: &usize| {
+            let Action { verb, socket, stack, amount, .. } = *self.trails.action(*it);
+            (matches!(verb, Verb::Read | Verb::Receive) && amount > 0).then_some((socket, stack))
         };
-        let mut others = Vec::from_iter(
-            all.iter().filter(|it| !self.is_of_anomaly(it[0]) && self.trails.action(it[0]).host != CLIENTS),
-        );
-        others.retain(|it| {
-            self.trails.action(it[it.len() - 1]).at >= from || it.iter().any(|it| self.at_risk.contains(it))
-        });
-        others.sort_by_cached_key(|it| Reverse(self.key(it)));
-        let is_news = |episode: &&Episode| {
-            let has_line = self.key(episode).1;
-            let is_worthy = |it: &&usize| match (self.weight(**it), self.trails.action(**it)) {
-                (Weight::Symptom, action) => has_line && (!is_explained || is_related(action)),
-                (Weight::Deviation, action) => {
-                    has_line || action.verb == Verb::Exit || changes_file(action) && is_related(action)
-                }
-                (weight, _) => weight > Weight::Symptom,
-            };
-            episode.iter().filter(is_worthy).filter(|it| seen.insert(self.kinds[**it])).count() > 0
-        };
-        // How a program ended last matters more than how it did before.
-        let last_end = others
-            .iter()
-            .copied()
-            .filter(|it| it.len() > 1 && self.trails.action(it[it.len() - 1]).verb == Verb::Exit)
-            .max();
-        let mut chosen = Vec::from_iter(others.into_iter().filter(is_news).take(OTHERS));
-        chosen.extend(last_end.filter(|it| !chosen.contains(it) && self.key(it).1));
-        chosen
+        episode.chunk_by(|a, b| read(a).is_some() && read(a) == read(b)).collect()
     }
 
     /// At most [`CALLS`] of these actions: the heaviest, each kind twice at most, and both ends.
@@ -253,10 +199,15 @@ impl Teller<'_> {
             usual: self.twin.map(|twin| kinds(&twin.trails).into_iter().collect()),
             operations: ops.iter().map(|op| op.index).collect(),
             at_risk: self.at_risk(trails, ops),
+            periodic: self.twin.map(|twin| periodic(&twin.trails)).unwrap_or_default(),
+            reversals: self.twin.map(|twin| reversals(trails, &twin.trails)).unwrap_or_default(),
+            history: self.history,
         };
         let all = episodes.all(self.until);
         let mut told = episodes.of_operations(&all, ops);
+        let own = told.clone();
         told.extend(episodes.others(&all, &told, self.trouble_begins()));
+        told.extend(episodes.reload(&all, &told));
         // If no operation shows the anomaly, the last answer before it may.
         let answers = |it: &&Episode| {
             it.iter().any(|it| {
@@ -264,17 +215,23 @@ impl Teller<'_> {
                     && trails.action(*it).socket.is_some_and(|it| it.hosts[1] == CLIENTS)
             })
         };
-        told.extend(
-            all.iter().rfind(answers).filter(|it| ops.is_empty() && episodes.key(it).1 && !told.contains(it)),
-        );
+        told.extend(all.iter().rfind(answers).filter(|it| {
+            ops.is_empty() && episodes.key(it).1 && !told.iter().any(|other| episodes.is_like(it, other))
+        }));
         let decisive =
             told.iter().map(|it| episodes.key(it)).max().filter(|(weight, ..)| *weight > Weight::Work);
         for episode in told {
             let key @ (weight, _, Reverse(index)) = episodes.key(episode);
             let (calls, first) = (self.calls(&episodes, episode), trails.action(episode[0]));
-            let (operation, more) = (trails.operation(index), (episode.len() - calls.len()) as u64);
-            let mut step =
-                Step::of(&Event::Calls { operation, calls, more }, first.at, Some(self.host(first.host)));
+            let (operation, more) =
+                (trails.operation(index), (episodes.groups(episode).len() - calls.len()) as u64);
+            let link = episodes.link(episode, &own).filter(|_| !own.contains(&episode));
+            let is_after = !episodes.is_within_operation(episode[0]);
+            let mut step = Step::of(
+                &Event::Calls { operation, is_after, calls, more, link },
+                first.at,
+                Some(self.host(first.host)),
+            );
             (step.fields.decisive, step.fields.locations) =
                 (Some(key) == decisive, self.call(trails, index).locations);
             step.fields.call_at_nanos = (first.host != CLIENTS).then(|| stop_time(trails, index));
@@ -292,29 +249,59 @@ impl Teller<'_> {
     /// Lets an operation's own step stand for one that has only its request and its answer, and says whether it does.
     fn join_operation(&mut self, Step { fields, node, .. }: &Step) -> bool {
         let op = fields.operation.map(|it| self.history.op(it as usize));
-        let is_quoted = op.zip(node.as_ref()).is_some_and(|(op, node)| self.on_the_wire(&op, node).is_some());
+        let wire = op.zip(node.as_ref()).and_then(|(op, node)| self.on_the_wire(&op, node));
         let client = Some(self.host(CLIENTS));
         let is_plain = |it: &Call| it.peer == client && it.remark.is_none() && it.error.is_none();
         let mut steps = self.facts.iter_mut().map(|(_, it)| it);
         let own = steps.find(|it| it.kind == StepKind::Operation && it.fields.operation == fields.operation);
         match (&fields.calls[..], own) {
             ([request, answer], Some(own))
-                if is_quoted && is_plain(request) && is_plain(answer) && own.fields.calls.is_empty() =>
+                if wire.is_some() && is_plain(request) && is_plain(answer) && own.fields.calls.is_empty() =>
             {
                 own.add_answer(StepFields { locations: answer.locations.clone(), ..fields.clone() });
                 true
+            }
+            ([request, .., answer], Some(own))
+                if [request, answer].iter().all(|it| it.peer == client && !it.text.is_empty()) =>
+            {
+                own.text = own.text.replace(&wire.unwrap_or_default(), "");
+                false
             }
             _ => false,
         }
     }
 
     pub(super) fn calls(&self, episodes: &Episodes<'_>, episode: &[usize]) -> Vec<Call> {
-        let call = |it| Call {
-            only_here: episodes.is_only_here(it),
-            remark: episodes.trails.remark(it),
-            ..self.call(episodes.trails, it)
+        let (trails, groups) = (episodes.trails, episodes.groups(episode));
+        let kept = episodes.shortened(&Vec::from_iter(groups.iter().map(|it| it[0])));
+        let part = |it: &usize| match self.call(trails, *it) {
+            Call { verb: Verb::Read, file, .. } => file,
+            Call { text, amount, .. } if text.is_empty() => format!("({amount} bytes)"),
+            Call { text, .. } => text,
         };
-        episodes.shortened(episode).into_iter().map(call).collect()
+        let call = |group: &[usize]| Call {
+            only_here: group.iter().any(|it| episodes.is_only_here(*it)),
+            remark: self.remark(episodes, group[0]),
+            parts: group.iter().filter(|_| group.len() > 1).map(part).collect(),
+            ..self.call(trails, group[0])
+        };
+        groups.into_iter().filter(|it| kept.contains(&it[0])).map(call).collect()
+    }
+
+    fn remark(&self, episodes: &Episodes<'_>, index: usize) -> Option<Remark> {
+        let Episodes { trails, kinds, reversals, .. } = episodes;
+        if let Some((number, earlier)) = reversals.get(&index) {
+            let Call { text, at_nanos, .. } = self.call(trails, *earlier);
+            return Some(Remark::GoesBack { number: number.to_string(), earlier: text, at_nanos });
+        }
+        let abandoned = || {
+            (0..kinds.len()).filter(|it| kinds[*it] == kinds[index] && trails.is_abandoned(*it)).count()
+                as u64
+        };
+        trails.remark(index).or_else(|| {
+            (episodes.is_only_here(index) && trails.is_abandoned(index))
+                .then(|| Remark::Abandoned(abandoned()))
+        })
     }
 
     /// The first write of an operation's value that is not for that operation, as to a snapshot.
@@ -353,6 +340,18 @@ impl Teller<'_> {
             .chain(ops.first().and_then(|op| self.copied(trails, op)))
             .collect()
     }
+}
+
+/// The kinds of lines that a run logs by itself once it serves.
+fn periodic(run: &Trails) -> BTreeSet<u64> {
+    let alone = (0..run.trails.len())
+        .filter(|it| run.action(*it).verb == Verb::Log && run.trails[*it] == Trail::Other(*it));
+    let is_starting = |it: &usize| {
+        run.activity.actions[..*it]
+            .iter()
+            .all(|other| other.process != run.action(*it).process || other.verb != Verb::Receive)
+    };
+    alone.filter(|it| !is_starting(it)).map(|it| run.kind(it)).collect()
 }
 
 /// The time for `--stop-at`: a call's return, the microsecond after a stall, or the last return before the end of a process.

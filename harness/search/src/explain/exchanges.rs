@@ -96,7 +96,7 @@ fn exchanges<'a>(messages: impl Iterator<Item = &'a Sent>) -> Exchanges<'a> {
 
 /// An operation's value as a message would have it.
 fn word(op: &Op<'_>) -> Option<String> {
-    op.input.as_int().map(|it| it.to_string()).or_else(|| op.input.as_str().map(str::to_owned))
+    super::trails::word(op.input)
 }
 
 impl Teller<'_> {

@@ -44,7 +44,8 @@ pub async fn export(
     // This also tells squall the description's secrets.
     let mut lab = super::lab_in(store, registry, &smallest, stop)?;
     let again = lab.scratch_folder();
-    let repeated = lab.keep(&smallest.plan, again.clone()).await;
+    let limit = crate::experiment::Pace::default().limit(&smallest.plan, true);
+    let repeated = lab.runner.keep(&smallest.plan, again.clone(), limit, None).await.map(|it| it.result);
     let changes = changes_since(&smallest.dir, &again);
     remove_tree(&again).ok();
     if let Some(changes) =

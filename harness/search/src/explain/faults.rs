@@ -61,10 +61,10 @@ pub(super) fn event(history: &History, window: &Window<'_>) -> String {
 }
 
 impl Teller<'_> {
-    pub(super) fn faults(&mut self) {
+    pub(super) fn faults(&mut self, unneeded: &[u32]) {
         let history = self.history;
         let (all, near) = (windows(history), nearest(history, (self.since, self.until)));
-        for window in all {
+        for window in all.into_iter().filter(|it| !unneeded.contains(&it.begin.id)) {
             let rank = if near.iter().any(|it| it.begin.id == window.begin.id) {
                 Rank::Cause
             } else {

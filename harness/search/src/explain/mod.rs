@@ -10,6 +10,9 @@ mod faults;
 pub(crate) mod needs;
 mod operations;
 mod quotes;
+mod selection;
+mod sequences;
+mod stuck;
 mod tell;
 mod trails;
 mod twin;
@@ -32,7 +35,7 @@ use squall_facts::notes::Property;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
 use squall_reports::text::shorten;
-use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
+use squall_simulated::internal::Recording;
 
 use crate::SearchObserver;
 use crate::experiment::{Failure, FailureId, Lab, Plans, Runner, Trial, deadline, shown, with_only};
@@ -47,8 +50,6 @@ use needs::Need;
 const SHRINK_SHARE: f64 = 0.7;
 /// With a shorter limit, no experiment gets more time than is left.
 const HURRIED: Duration = Duration::from_secs(30);
-/// The most times from which the probability of the failure is measured.
-const TIMES_MAX: usize = 8;
 
 /// How to explain a run.
 #[derive(Clone, Debug)]
@@ -62,18 +63,20 @@ pub struct ExplainOptions {
 }
 
 /// Explains the failed run at or below `run`, unless that was done. Returns the run's folder and its story, which is `None`
-/// if it does not fail again.
+/// if it does not fail again. `told` gets both as soon as they exist, before the report's probabilities are measured.
 pub async fn explain(
     registry: &Registry,
     run: &Path,
     options: &ExplainOptions,
     stop: &Stop,
     observer: &dyn SearchObserver,
+    told: impl FnOnce(&Story, &Path) -> anyhow::Result<()>,
 ) -> anyhow::Result<(PathBuf, Option<Story>)> {
     let stored = Stored::read_failed(run)?;
     stored.check_reducible()?;
     clear_leftovers(&home::expand(&options.store));
     if let Some(story) = story(&stored.dir).filter(|_| !options.again) {
+        told(&story, &stored.dir)?;
         return Ok((stored.dir, Some(story)));
     }
     let (provider, folder) = (stored.plan.provider.make().map_err(Refused::from)?, stored.dir.display());
@@ -94,8 +97,19 @@ pub async fn explain(
         limit: options.time_limit,
         is_thorough: true,
     };
-    let story = inquiry.run(&mut lab, observer).await?.and_then(|it| it.story);
-    Ok((stored.dir, story))
+    let Some(Explained { smallest, story: Some(mut whole) }) = inquiry.run(&mut lab, observer).await? else {
+        return Ok((stored.dir, None));
+    };
+    told(&whole, &stored.dir)?;
+    if lab.simulates() {
+        whole.rising = needs::rising(&mut lab, &smallest.failure).await?;
+        (whole.runs, whole.restored) = (lab.runs, lab.restored());
+        for dir in [stored.dir.join(&whole.run), stored.dir.clone()] {
+            let Some(Story { run, campaign, .. }) = story(&dir) else { continue };
+            keep_story(&dir, &Story { run, campaign, ..whole.clone() })?;
+        }
+    }
+    Ok((stored.dir, Some(whole)))
 }
 
 /// A laboratory for a stored run, with a run for each processor, in a new folder of a store.
@@ -125,7 +139,7 @@ pub(crate) struct Inquiry<'a> {
     /// Tries per candidate.
     pub times: u32,
     pub limit: Duration,
-    /// Whether to measure how the probability of the failure rises.
+    /// Whether the first experiment may exceed the limit.
     pub is_thorough: bool,
 }
 
@@ -221,11 +235,9 @@ impl Inquiry<'_> {
         if dir.join("run.yaml").exists() {
             remove_tree(&dir)?;
         }
-        let result = lab.keep(plan, dir.clone()).await?;
-        // What nodes say to each other does not stay in the store.
+        let (result, recording) = lab.keep(plan, dir.clone()).await?;
         let code = &code::Code::of(Path::new(&plan.target.name));
-        let (traffic, activity) = (Traffic::of(&dir), code.activity(&dir));
-        std::fs::remove_file(dir.join(TRAFFIC_FILE)).ok();
+        let Recording { traffic, activity } = code.masked(&dir, recording);
         let symptom =
             shown(&dir, &result).into_iter().find(|it| lab.wanted.signatures.first() == Some(&it.signature));
         let Some(symptom) = symptom.filter(|_| !lab.runner.stop.is_stopped()) else {
@@ -246,23 +258,16 @@ impl Inquiry<'_> {
             (windows(history), events::count(history), events::count(&original));
         // The run's verdict counts a failpoint or a `rotate` once, however often it has struck.
         let unit = if found_events == windows(&original).len() as u64 { "fault" } else { "fault event" };
-        let times = std::iter::once(history.phase_start("warm-up").unwrap_or(0))
-            .chain([time_of(history, anomaly)])
-            .chain(all.iter().flat_map(|window| [window.from(), window.to()]))
-            .chain(
-                anomaly
-                    .operations
-                    .iter()
-                    .filter(|it| (**it as usize) < history.len())
-                    .map(|it| history.op(*it as usize).start),
-            );
-        let times = times
-            .filter(|at| *at <= time_of(history, anomaly))
-            .take(TIMES_MAX)
-            .map(|at| at / 1_000_000 * 1_000_000);
         let needed =
             tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
         let needed = Vec::from_iter(needed.map(|(window, _)| *window));
+        let unneeded =
+            tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Unneeded);
+        // If each is unneeded, any one may be enough.
+        let mut unneeded = Vec::from_iter(unneeded.map(|(window, _)| window.begin.id));
+        if unneeded.len() == tested.len() {
+            unneeded.clear();
+        }
         let trails = activity.map(|it| trails::Trails::of(it, &kept));
         let weaker = if needed.is_empty() { None } else { weaker::find(lab, failure).await? };
         let twin =
@@ -274,10 +279,7 @@ impl Inquiry<'_> {
             twin: twin.as_ref(),
             code,
             losses_matter: weaker.is_none(),
-        };
-        let rising = match self.is_thorough && lab.simulates() {
-            true => needs::rising(lab, failure, times.collect()).await?,
-            false => Vec::new(),
+            unneeded,
         };
         let needed: BTreeSet<String> =
             needed.iter().flat_map(|window| needs::kinds(history, window)).collect();
@@ -302,7 +304,7 @@ impl Inquiry<'_> {
             weaker,
             hint: tell::hint(trails.as_ref())
                 .filter(|_| lab.simulates() && Path::new(&plan.target.name).is_file()),
-            rising,
+            rising: Vec::new(),
             run: ".".to_owned(),
             campaign: "run.yaml".to_owned(),
             operations: history.len() as u64,

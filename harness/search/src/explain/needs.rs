@@ -14,6 +14,7 @@ use super::faults::event;
 use crate::experiment::with_only;
 use crate::experiment::{Failure, Lab};
 use crate::reduce::events::parts;
+use crate::run::times::time_of;
 
 /// The number of runs with a fault, and without it, in one round, and the most rounds.
 pub(super) const ROUND: u64 = 4;
@@ -26,6 +27,7 @@ const CHANCE: f64 = 0.05;
 const LEAD: u64 = 1_000_000;
 /// The number of branches from each time of the rising probability.
 const PER_TIME: u64 = 6;
+const TIMES_MAX: usize = 8;
 
 /// What an experiment shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,13 +153,19 @@ pub(crate) fn kinds(history: &History, window: &Window<'_>) -> BTreeSet<String> 
     kinds.into_iter().map(|kind| plain_crash(&kind).map_or(kind, str::to_owned)).collect()
 }
 
-/// How often branches fail that begin at these times.
-pub(super) async fn rising(
-    lab: &mut Lab<'_>,
-    failure: &Failure,
-    times: BTreeSet<u64>,
-) -> anyhow::Result<Vec<Rate>> {
-    let mut rates = Vec::new();
+/// How often branches fail that begin at the start, at the ends of faults, and at the operations of the first anomaly.
+pub(super) async fn rising(lab: &mut Lab<'_>, failure: &Failure) -> anyhow::Result<Vec<Rate>> {
+    let (history, mut rates) = (&failure.history, Vec::new());
+    let anomalies = failure.result.checks.values().flat_map(|check| &check.anomalies);
+    let Some(anomaly) = anomalies.min_by_key(|it| time_of(history, it)) else { return Ok(rates) };
+    let (end, ops) = (time_of(history, anomaly), anomaly.operations.iter().map(|it| *it as usize));
+    let times = [history.phase_start("warm-up").unwrap_or(0), end]
+        .into_iter()
+        .chain(windows(history).into_iter().flat_map(|window| [window.from(), window.to()]))
+        .chain(ops.filter(|it| *it < history.len()).map(|it| history.op(it).start));
+    let times = BTreeSet::from_iter(
+        times.filter(|at| *at <= end).take(TIMES_MAX).map(|at| at / 1_000_000 * 1_000_000),
+    );
     for at in times {
         let (mut sample, mut rate) = (Sample::default(), Rate::at(at));
         let branches: Vec<RunPlan> =

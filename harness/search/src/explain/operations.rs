@@ -53,6 +53,16 @@ fn decisive<'a>(history: &'a History, anomaly: &Anomaly) -> Vec<Op<'a>> {
                 .take(ALIKE)
                 .map(|it| history.op(*it as usize)),
         );
+        let is_pair = |a: &Op<'_>, b: &Op<'_>| {
+            let shared = [(a.key, b.key), (a.input, b.input), (a.output, b.output)].into_iter();
+            anomaly.operations.len() == ALIKE && a.start < b.end && b.start < a.end
+                || shared.filter(|(a, b)| a == b && !a.is_nil()).count() > 0
+        };
+        if matches!(&all[..], [a, b] if !is_pair(a, b)) {
+            all.pop();
+        }
+    } else if all.len() == TOLD {
+        all.dedup_by_key(|op| (op.f, op.key, op.input, op.output, op.process));
     }
     all
 }
@@ -318,7 +328,7 @@ impl Teller<'_> {
                 && op.outcome == Outcome::Fail
                 && (from..=self.until.saturating_add(SOON_AFTER)).contains(&op.end)
                 && told.iter().all(|it| it.index != op.index)
-                && (told.is_empty() || told.iter().any(|it| it.key == op.key))
+                && (told.is_empty() || told.iter().any(|it| it.key == op.key && !op.key.is_nil()))
             {
                 firsts.push((op, error));
             }

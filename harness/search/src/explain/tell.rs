@@ -1,32 +1,28 @@
 //! Chooses the facts of a run that make its story. Each is read from the run's folder, and none knows a system.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
-use squall_facts::activity::Verb;
 use squall_facts::details::Circumstances;
 use squall_facts::notes::{Fact, ProgramExit};
 use squall_facts::story::{Event, Rank};
 use squall_history::{History, Note};
 use squall_reports::internal::{Step, StepKind, Story};
 use squall_reports::text::shorten;
-use squall_simulated::internal::{Blocked, Traffic, Witnessed};
+use squall_simulated::internal::{Traffic, Witnessed};
 
 use super::code::Code;
 use super::trails::Trails;
 use super::twin::Twin;
 use crate::run::logs::readable;
-use crate::run::siblings::{Siblings, of_wait, still_blocked};
+use crate::run::siblings::Siblings;
 use crate::run::signature::last_words;
 use crate::run::times::origin;
 use crate::run::times::{start_of, time_of};
 
 /// The characters of the anomaly's explanation.
 const EXPLANATION: usize = 500;
-/// A goroutine is stuck if it waits for so many nanoseconds.
-const STUCK: u64 = 2_000_000_000;
 /// The engine notes a fault at most this many nanoseconds after the simulator has carried it out.
 pub(super) const SAME_MOMENT: u64 = 2_000_000;
 
@@ -56,12 +52,14 @@ pub(super) struct Material<'a> {
     pub code: &'a Code,
     /// False if the failure also comes without a loss of power.
     pub losses_matter: bool,
+    /// The ids of the injections without which it also comes.
+    pub unneeded: Vec<u32>,
 }
 
 /// The steps that lead to an anomaly of the run in `dir`.
 pub(super) fn steps(
     dir: &Path,
-    Material { history, traffic, trails, twin, code, losses_matter }: Material<'_>,
+    Material { history, traffic, trails, twin, code, losses_matter, unneeded }: Material<'_>,
     anomaly: &Anomaly,
     siblings: &Siblings,
 ) -> Vec<Step> {
@@ -80,15 +78,16 @@ pub(super) fn steps(
         has_told_loss: false,
         facts: Vec::new(),
     };
-    teller.faults();
+    teller.faults(&unneeded);
     teller.losses();
     teller.operations(anomaly);
     teller.cuts();
-    if !teller.has_told_loss {
+    if !teller.has_told_loss && teller.located().is_none() {
         teller.lost_replies();
     }
     teller.notes(anomaly);
     teller.blocked(siblings);
+    teller.stuck();
     let words = last_words(dir, anomaly).map(|words| readable(&words));
     let Circumstances { node, ended, log_end, .. } = Circumstances::read(&anomaly.details);
     let log_end = log_end.and_then(|log| log.lines().next_back().map(readable));
@@ -99,6 +98,13 @@ pub(super) fn steps(
         it.kind == StepKind::Blocked && it.fields.locations.iter().any(|it| it.line.is_some())
     }) {
         facts.iter_mut().enumerate().for_each(|(nth, (_, it))| it.fields.decisive = nth == stuck);
+    }
+    let is_open = facts.iter().all(|(_, it)| !it.fields.decisive);
+    if let Some((_, step)) = facts
+        .iter_mut()
+        .find(|(_, it)| is_open && it.kind == StepKind::Twin && !it.fields.locations.is_empty())
+    {
+        step.fields.decisive = true;
     }
     facts.sort_by_key(|(rank, step)| (!step.fields.decisive, *rank));
     let mut steps: Vec<Step> = facts.into_iter().take(Story::STEPS_MAX - 1).map(|(_, step)| step).collect();
@@ -117,7 +123,7 @@ pub(super) fn steps(
         (None, Some(_)) => {
             format!("{first} {}", readable(explanation.lines().next_back().unwrap_or_default()))
         }
-        (None, None) => explanation.split_whitespace().collect::<Vec<_>>().join(" "),
+        (None, None) => conclusion(explanation),
     };
     let node = node.map(str::to_owned);
     let place = steps.partition_point(|step| step.at_nanos <= until);
@@ -132,9 +138,19 @@ pub(super) fn steps(
         },
     );
     for Step { fields, .. } in &mut steps {
-        fields.source = fields.locations.iter().take(2).filter_map(|it| code.excerpt(it)).collect();
+        fields.source = fields.locations.iter().filter_map(|it| code.excerpt(it)).take(3).collect();
     }
     steps
+}
+
+/// An explanation on one line. A long one ends with what is wrong, so it loses its middle.
+fn conclusion(explanation: &str) -> String {
+    let all = Vec::from_iter(explanation.split_whitespace()).join(" ");
+    let mut sentences = all.match_indices(". ").map(|(at, _)| &all[at + 2..]);
+    match sentences.find(|it| it.len() < EXPLANATION / 2).filter(|_| all.len() > EXPLANATION) {
+        Some(end) => format!("{} {end}", shorten(&all, EXPLANATION / 2 - 5)),
+        None => all,
+    }
 }
 
 /// Why the steps can name no line, if that is so.
@@ -216,60 +232,6 @@ impl Teller<'_> {
                     &crash,
                 );
             }
-        }
-    }
-
-    /// Whether a thread has fallen idle before its process got any request, as after a restart.
-    fn is_fresh(&self, wait: &Blocked) -> bool {
-        self.trails.is_some_and(|trails| {
-            let before =
-                trails.activity.actions.iter().take_while(|it| it.at <= self.since_origin(wait.since));
-            before
-                .filter(|it| it.process == wait.process)
-                .all(|it| it.verb != Verb::Receive || it.amount == 0)
-        })
-    }
-
-    /// Calls that never return, and do in passing runs.
-    fn blocked(&mut self, siblings: &Siblings) {
-        let (witnessed, mut told) = (self.witnessed, BTreeSet::new());
-        let mut waits: Vec<_> =
-            still_blocked(witnessed).filter(|it| siblings.is_only_in_failing(of_wait(it))).collect();
-        // A thread that falls idle late in the run has nothing to do with the faults.
-        let healed = windows(self.history).iter().map(|it| it.to()).max().unwrap_or(0).min(self.until);
-        waits.retain(|it| self.since_origin(it.since) <= healed.midpoint(self.since_origin(it.until)));
-        // One that has been idle since before the trouble is so in passing runs too, which may be too short to show it.
-        waits.retain(|it| {
-            it.peer.is_some() || self.since_origin(it.since) >= self.trouble_begins() && !self.is_fresh(it)
-        });
-        // Threads that wait for work from one that is stuck on a connection are only a consequence.
-        let has_peer = waits.iter().any(|it| it.peer.is_some());
-        waits.retain(|it| it.peer.is_some() == has_peer);
-        // So are those that wait for their next connection.
-        waits.retain(|it| !["accept", "epoll"].iter().any(|call| it.call.starts_with(call)));
-        waits.sort_by_key(|it| (it.stack.is_empty(), it.since));
-        let is_stuck = |it: &&Blocked| {
-            it.until - it.since >= STUCK && self.since_origin(it.since) >= self.trouble_begins()
-        };
-        let mut goroutines = Vec::from_iter(witnessed.goroutines.iter().filter(is_stuck));
-        goroutines.sort_by_key(|it| (it.since, std::cmp::Reverse(it.stack.len())));
-        let all = goroutines
-            .into_iter()
-            .map(|it| (it, 0))
-            .chain(waits.into_iter().map(|it| (it, siblings.passing.runs)));
-        for (wait, passing_runs) in
-            all.filter(|(it, _)| told.insert((it.host, of_wait(it), &it.stack))).take(3)
-        {
-            let (node, since) = (self.host(wait.host), self.since_origin(wait.since));
-            let blocked = Event::Blocked {
-                program: wait.program.clone(),
-                call: wait.call.clone(),
-                peer: wait.peer.map(|(host, port)| (self.host(host), port)),
-                waited: wait.until - wait.since,
-                passing_runs,
-                backtrace: self.code.locations(&wait.stack),
-            };
-            self.add(Rank::Evidence, since, Some(node), &blocked);
         }
     }
 }

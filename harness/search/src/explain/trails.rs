@@ -35,6 +35,8 @@ pub(super) struct Trails {
     pub trails: Vec<Trail>,
     /// For an action that receives, the one that has sent its first byte.
     pub senders: BTreeMap<usize, usize>,
+    /// See [`marks`].
+    pub marks: BTreeMap<String, u32>,
 }
 
 #[derive(Default)]
@@ -74,7 +76,7 @@ impl Trails {
             };
             follower.add(index, trail.unwrap_or(Trail::Other(index)));
         }
-        Trails { trails: follower.trails, senders, activity }
+        Trails { trails: follower.trails, marks: follower.marks, senders, activity }
     }
 
     /// The indexes of a trail's actions.
@@ -133,10 +135,12 @@ impl Follower<'_> {
         }
         match (action.verb, action.socket.is_some_and(Socket::serves)) {
             (Verb::Receive, true) if action.amount > 0 => of(sender),
-            (Verb::Receive | Verb::TimeOut, false) => {
-                open(sender).or(open(request)).or(of(sender.or(request).or(within(IDLE, latest))))
-            }
+            (Verb::Receive | Verb::TimeOut, false) => open(sender)
+                .or(open(request))
+                .or(of(sender.or(request).or(within(IDLE, latest))))
+                .or(open(latest)),
             (Verb::Receive | Verb::TimeOut, true) => of(request),
+            (Verb::Close, _) if action.amount > 0 => of(own),
             (Verb::Close, _) => of(request.or(within(IDLE, latest))),
             (Verb::Send, true) if action.socket.is_some_and(|it| it.hosts[1] == CLIENTS) => {
                 of(request.or(latest))
@@ -149,7 +153,7 @@ impl Follower<'_> {
             {
                 of(latest)
             }
-            (Verb::Stall, _) => open(own),
+            (Verb::Stall | Verb::Wait, _) => open(own),
             (Verb::Exit | Verb::Crash, _) => open(own).or(of(within(10 * IDLE, own))),
             _ => (open(own).or_else(|| self.by_value(action, 1)))
                 .or(open(within(HAND_OVER, neighbour)))
@@ -176,6 +180,9 @@ impl Follower<'_> {
     fn add(&mut self, index: usize, trail: Trail) {
         let action = &self.actions[index];
         self.trails.push(trail);
+        if action.verb == Verb::Wait {
+            return;
+        }
         self.latest.extend([Some(action.task), None].map(|task| ((action.process, task), index)));
         let Some(socket) = action.socket else { return };
         let connection = self.connections.entry(socket).or_default();
@@ -205,7 +212,7 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
         })
 }
 
-fn word(value: &Value) -> Option<String> {
+pub(super) fn word(value: &Value) -> Option<String> {
     value
         .as_int()
         .map(|it| it.to_string())

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_campaign::internal::remove_tree;
+use squall_checkers::Valid;
 use squall_checkers::run::{Window, windows};
-use squall_facts::activity::{Action, Verb};
+use squall_facts::activity::{Action, Location, Verb};
 use squall_facts::story::Event;
 use squall_history::{History, Op, Outcome};
 use squall_reports::internal::Step;
@@ -37,6 +38,8 @@ pub(super) struct Twin {
     pub trails: Trails,
     /// The kinds of lines that its nodes log once they are ready.
     pub routine_lines: BTreeSet<u64>,
+    /// The longest wait that was seen with each stack.
+    pub waits: BTreeMap<Vec<Location>, u64>,
 }
 
 /// Leaves out the first of the `needed` faults, or else all, or else draws other timings from `since` on.
@@ -68,20 +71,27 @@ pub(super) async fn find(
             continue;
         }
         let dir = lab.scratch_folder();
-        let result = lab.keep(&plan, dir.clone()).await?;
-        let passes = findings(&result).is_empty() && result.hash.is_some();
-        let twin =
-            code.activity(&dir).filter(|_| passes).zip(history(&dir).ok()).map(|(activity, history)| {
+        let (result, recording) = lab.keep(&plan, dir.clone()).await?;
+        // Other checks may miss the fault that was left out.
+        let mut failed = failure.result.checks.iter().filter(|(_, it)| !it.anomalies.is_empty());
+        let is_decided =
+            failed.all(|(name, _)| result.checks.get(name).is_none_or(|it| it.valid == Valid::Yes));
+        let passes = findings(&result).is_empty() && result.hash.is_some() && is_decided;
+        let twin = code.masked(&dir, recording).activity.filter(|_| passes).zip(history(&dir).ok()).map(
+            |(activity, history)| {
                 let ready = origin(&history) + history.phase_start("warm-up").unwrap_or(0);
-                let lines = lines(&dir, &Witnessed::of(&dir).unwrap_or_default());
+                let witnessed = Witnessed::of(&dir).unwrap_or_default();
+                let lines = lines(&dir, &witnessed);
                 let routine_lines = lines.iter().filter(|it| it.at >= ready).map(|it| it.template).collect();
                 Twin {
                     description: format!("the same run {how}"),
                     trails: Trails::of(activity, &history),
                     history,
                     routine_lines,
+                    waits: witnessed.places.into_iter().collect(),
                 }
-            });
+            },
+        );
         remove_tree(&dir).ok();
         if passes {
             return Ok(twin);
@@ -200,6 +210,7 @@ impl Teller<'_> {
             here.action(*own.last()?).at.min(op.end),
             Some(self.host(host)),
         );
+        step.fields.call_at_nanos = Some(here.action(own[0]).at);
         (step.fields.locations, step.fields.calls) = (locations, self.calls(episodes, &own));
         step.fields.twin_calls = theirs().take(CALLS).map(|it| self.call(there, *it)).collect();
         Some(step)

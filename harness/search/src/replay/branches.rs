@@ -64,6 +64,12 @@ pub(super) struct Tried {
 }
 
 impl Tried {
+    fn of(at: u64, trial: Trial, blindness: Option<String>) -> Tried {
+        let ending = Ending::of(&trial);
+        let has_hung = trial.has_hung && ending == Ending::Undecided;
+        Tried { at, ending, has_hung, doubt: doubt(&trial.result, ending, blindness), plan: trial.plan }
+    }
+
     pub fn count_in(&self, rate: &mut Rate) {
         rate.runs += 1;
         rate.failed += u32::from(self.ending == Ending::Same);
@@ -133,18 +139,20 @@ impl<'a> Brancher<'a> {
             (at, branch(&self.plan, &self.plan, since_start, self.started))
         });
         let sight = self.sight.clone();
-        let count = |at, trial: Trial, blindness| {
-            let ending = Ending::of(&trial);
-            let has_hung = trial.has_hung && ending == Ending::Undecided;
-            enough(Tried {
-                at,
-                ending,
-                has_hung,
-                doubt: doubt(&trial.result, ending, blindness),
-                plan: trial.plan,
-            })
-        };
+        let count = |at, trial, blindness| enough(Tried::of(at, trial, blindness));
         self.lab.stream(plans, Plans::Same, move |dir| sight.doubt(dir), count).await
+    }
+
+    /// Runs other plans than the stored one. [`Tried::at`] is a plan's index, and the results are in that order.
+    pub async fn others(&mut self, plans: impl IntoIterator<Item = RunPlan>) -> anyhow::Result<Vec<Tried>> {
+        let mut all = Vec::new();
+        let count = |nth, trial, ()| {
+            all.push(Tried::of(nth, trial, None));
+            false
+        };
+        self.lab.stream((0..).zip(plans), Plans::Different, |_| (), count).await?;
+        all.sort_by_key(|it| it.at);
+        Ok(all)
     }
 
     /// Stops using snapshots if they change the stored run, which has `hash` with the present programs.

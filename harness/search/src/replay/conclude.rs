@@ -8,14 +8,13 @@ use squall_campaign::run::simulation::keep_nearby;
 use squall_cluster::shell_word;
 use squall_facts::Warning;
 use squall_reports::RunOutcome;
-use squall_reports::text::{counted, seconds, shorten};
+use squall_reports::text::{counted, shorten};
 use squall_simulated::Summary;
 
 use super::branches::Brancher;
 use super::compare::Comparison;
 use super::fix::{self, Conclusion, Search};
 use super::{RUNS, Replay, stronger, study};
-use crate::experiment::Trial;
 use crate::run::stored::history;
 
 /// The time for nearby runs, unless the user gives one.
@@ -38,7 +37,7 @@ impl Replay<'_> {
                 format!("cannot tell: the description is now of `{now}`, but the run tested `{before}`"),
             )
         } else if self.options.inspects() && self.options.nearby.is_none() {
-            let text = "cannot tell: this one run lacks the anomaly; replay without tracing or stopping to search nearby";
+            let text = "cannot tell: this one run lacks the anomaly; replay without --trace, --env or a stop to search nearby";
             (Conclusion::CannotTell, text.to_owned())
         } else {
             self.search().await?
@@ -110,29 +109,26 @@ impl Replay<'_> {
         if search.branches_late() {
             brancher.check_snapshots(self.summary.runs.last().and_then(|run| run.hash.as_ref())).await?;
         }
-        search.run(&mut brancher, budget.runs).await?;
+        search.run(&mut brancher, budget.runs, self.options.nearby.is_none()).await?;
         let [(failed_before, runs_before), (_, runs)] = search.totals();
         if let Some(plan) = &search.same {
             let (tried, command) = (counted(runs.into(), "nearby run"), self.keep(plan).await?);
             let text = format!("still fails: the same anomaly within {tried}\nto reproduce: {command}");
             return Ok((Conclusion::StillFails, text));
         }
-        if search.shows_gone() && !self.stored.result.faults.is_empty() {
-            self.observer.replay_note("no nearby run has the anomaly; trying longer and later faults");
-            match stronger::failing(&mut brancher.lab, &self.stored).await? {
-                Some(Trial { plan, failure: Some(_), .. }) => {
-                    let longest = seconds(
-                        plan.schedule.iter().map(|it| it.lasts).max().unwrap_or_default().as_secs_f64(),
-                    );
-                    let command = self.keep(&plan).await?;
-                    let text = format!(
-                        "still fails: no nearby run does, but one with faults of up to {longest} has the same anomaly\nto reproduce: {command}"
-                    );
-                    return Ok((Conclusion::StillFails, text));
-                }
-                other => search.other = search.other.take().or(other.map(|it| it.plan)),
-            }
+        let mut harsher = stronger::Harsher::default();
+        if search.shows_gone() {
+            self.observer.replay_note("no nearby run has the anomaly; trying harsher faults");
+            harsher = stronger::search(&mut brancher, &self.stored).await?;
         }
+        if let Some((how, plan)) = &harsher.same {
+            let command = self.keep(plan).await?;
+            let text = format!(
+                "still fails: no nearby run does, but one with {how} has the same anomaly\nto reproduce: {command}"
+            );
+            return Ok((Conclusion::StillFails, text));
+        }
+        search.other = search.other.take().or(harsher.other);
         let other = match &search.other {
             _ if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Fail) => {
                 Some(command(&self.runs.latest()))
@@ -149,7 +145,15 @@ impl Replay<'_> {
         if runs_before > 0 {
             evidence += &format!("; {failed_before} of {runs_before} did before");
         }
+        if harsher.passed > 0 {
+            evidence += &format!("; {} with harsher faults pass too", harsher.passed);
+        }
         let hidden = search.doubt.as_ref().filter(|_| search.may_be_hidden());
+        let hidden =
+            hidden.or(harsher.doubts.first().filter(|_| harsher.doubts.len() as u32 > harsher.passed));
+        if let Some(first) = harsher.doubts.first().filter(|_| hidden.is_none()) {
+            evidence += &format!(" ({} had no verdict: {})", harsher.doubts.len(), shorten(first, 200));
+        }
         let hidden = hidden
             .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
         let warnings = self.summary.runs.iter().flat_map(|run| &run.warnings);

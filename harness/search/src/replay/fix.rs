@@ -12,6 +12,8 @@ use super::branches::{Brancher, Ending, Tried};
 
 /// A failure counts as gone if the faulty program would pass as many nearby runs with at most this probability.
 const CHANCE: f64 = 0.001;
+/// With so many expected failures, a bug that has only become ten times rarer shows with a probability of 95 %.
+const ENOUGH: f64 = 30.0;
 /// The share of nearby runs that may be undecided, in addition to twice the share with the faulty program.
 const UNDECIDED_SHARE: f64 = 0.02;
 
@@ -74,8 +76,13 @@ impl Search {
         self.rates.iter().any(|(old, _)| old.at_nanos > 0)
     }
 
-    /// Runs up to `runs` branches, until one has the stored anomaly or hangs.
-    pub async fn run(&mut self, brancher: &mut Brancher<'_>, runs: u32) -> anyhow::Result<()> {
+    /// Runs up to `runs` branches, until one has the stored anomaly or hangs. If it `may_stop`, also until more would add little.
+    pub async fn run(
+        &mut self,
+        brancher: &mut Brancher<'_>,
+        runs: u32,
+        may_stop: bool,
+    ) -> anyhow::Result<()> {
         let times: Vec<u64> = self.rates.iter().map(|(old, _)| old.at_nanos).collect();
         let count = |tried: Tried| {
             let rate = self.rates.iter_mut().find(|(_, now)| now.at_nanos == tried.at);
@@ -91,9 +98,19 @@ impl Search {
                 Ending::Other => drop(self.other.get_or_insert(tried.plan)),
                 Ending::Passed | Ending::Undecided => {}
             }
-            self.same.is_some() || self.has_hung
+            self.same.is_some()
+                || self.has_hung
+                || may_stop && self.expected_failures() >= ENOUGH && self.shows_gone()
         };
         brancher.run(times.into_iter().cycle().take(runs as usize), count).await
+    }
+
+    /// How many of the runs so far the faulty program would have failed.
+    fn expected_failures(&self) -> f64 {
+        let each = |(old, now): &(Rate, Rate)| {
+            f64::from(now.runs - now.undecided) * f64::from(old.failed) / f64::from(old.runs.max(1))
+        };
+        self.rates.iter().map(each).sum()
     }
 
     /// The sums of the failures and of the runs, with the faulty program and now.

@@ -1,18 +1,16 @@
 //! Tracing a replay's nodes, and stopping one of them for a debugger.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use squall_campaign::Refused;
 use squall_campaign::providers::Inspection;
-use squall_cluster::shell_word;
+use squall_campaign::run::simulation::story;
 use squall_history::History;
 use squall_secrets::Mask;
-use squall_simulated::{DEBUGGER_SCRIPT, Waiting};
 
 use super::ReplayOptions;
-use crate::SearchObserver;
-use crate::run::stored::secrets_read;
+use crate::run::stored::{Stored, secrets_read};
 use crate::run::times::origin;
 
 /// Where a replay waits for a debugger.
@@ -36,6 +34,7 @@ pub(super) fn inspection(options: &ReplayOptions, history: &History) -> Result<I
     };
     let mut inspection = Inspection::default();
     inspection.origin = origin(history);
+    inspection.variables.clone_from(&options.variables);
     for name in &options.trace {
         inspection.trace.push((index(name)?, name.clone()));
     }
@@ -73,20 +72,15 @@ pub(super) fn mask_trace(trace: &Path, dir: &Path, description: &Path) -> std::i
     }
 }
 
-/// Prints the command for gdb once a node of the run in `dir` waits for it. Never returns.
-pub(super) async fn announce(dir: &Path, observer: &dyn SearchObserver) -> std::convert::Infallible {
-    let waiting = loop {
-        match Waiting::of(dir) {
-            Some(waiting) => break waiting,
-            None => tokio::time::sleep(Duration::from_millis(20)).await,
-        }
+/// The smallest run of the story at or below `run`, and the node and time of the step with this number.
+pub fn step_of(run: &Path, number: usize) -> anyhow::Result<(PathBuf, String, Duration)> {
+    let dir = Stored::read(run)?.dir;
+    let story = story(&dir).ok_or_else(|| {
+        Refused(format!("{} has no story; run `squall explain` on it first", dir.display()))
+    })?;
+    let Some((_, node, nanos)) = story.stops().find(|(it, ..)| *it == number) else {
+        let others = Vec::from_iter(story.stops().map(|(it, ..)| it.to_string())).join(", ");
+        return Err(Refused(format!("--stop-at-step: the story has no step {number} with a call of a node; those are [{others}]. Otherwise use --stop-at")).into());
     };
-    let script = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned()).join(DEBUGGER_SCRIPT);
-    observer.replay_note(&format!(
-        "stopped at {}\nattach from another terminal; virtual time stands still while gdb holds the node:\n  gdb -p {} -x {}",
-        waiting.call,
-        waiting.pid,
-        shell_word(&script.to_string_lossy())
-    ));
-    std::future::pending().await
+    Ok((dir.join(&story.run), node.to_owned(), Duration::from_nanos(nanos)))
 }

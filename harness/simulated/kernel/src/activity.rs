@@ -6,6 +6,11 @@ use crate::arch::{FRAME_POINTER, GOROUTINE, Registers, STACK_POINTER};
 use crate::{Call, Kernel, errno, numbers as nr};
 
 const SIGABRT: u64 = 6;
+const SIGPIPE: u32 = 13;
+/// A shorter wait, in nanoseconds, is not worth telling.
+const WAIT_MIN: u64 = 20_000_000;
+/// EIO, EBADF, ENOMEM, ENFILE, EMFILE, ENOSPC and EADDRINUSE are worth telling of any call.
+const UNUSUAL: [i64; 7] = [-5, -9, -12, -23, -24, -28, -98];
 
 /// Why a thread does not go on.
 #[repr(u8)]
@@ -19,6 +24,8 @@ pub enum Reason {
     Exit,
     /// The amount is a signal.
     Crash,
+    /// It begins a write that SIGPIPE may end, after which its stack is gone. The amount is the descriptor.
+    Writing,
 }
 
 /// Something that happens to the running thread, other than the return of a call.
@@ -63,8 +70,20 @@ impl Kernel {
             (nr::TGKILL, [_, _, SIGABRT, ..]) | (nr::TKILL, [_, SIGABRT, ..]) => {
                 self.note_interruption(Reason::Crash, SIGABRT)
             }
+            (nr::WRITE | nr::WRITEV | nr::SENDTO | nr::SENDMSG, [descriptor, ..])
+                if self.watch.writes && self.file(descriptor) != 0 && self.action(SIGPIPE).handler == 0 =>
+            {
+                self.note_interruption(Reason::Writing, descriptor)
+            }
             _ => {}
         }
+    }
+
+    /// When a thread's call began, and its timeout if it waits with one.
+    #[doc(hidden)]
+    pub fn call_times(&self, thread: usize) -> (u64, Option<u64>) {
+        let crate::Thread { entered, until, .. } = self.threads[thread];
+        (entered, until.checked_sub(entered).filter(|_| until != crate::NEVER))
     }
 
     /// The hosts and ports of the running process's connected socket, its own first. The proxy's have none.
@@ -84,6 +103,11 @@ impl Kernel {
         let has_waited = self.threads[usize::from(self.current)].resumed;
         match call.number {
             _ if result == errno::EINTR || result == errno::EAGAIN && !has_waited => false,
+            _ if is_node && UNUSUAL.contains(&result) => true,
+            nr::FLOCK | nr::MKDIR | nr::MKDIRAT => is_node && result < 0,
+            nr::FUTEX | nr::NANOSLEEP | nr::CLOCK_NANOSLEEP | nr::SELECT | nr::PSELECT6 => {
+                is_node && self.now >= self.threads[usize::from(self.current)].entered + WAIT_MIN
+            }
             nr::READ
             | nr::READV
             | nr::PREAD64

@@ -167,6 +167,7 @@ impl Kernel {
     /// may hold a spin lock, and finding the threads that spin on it takes real time.
     pub fn enter(&mut self, call: &Call) -> bool {
         self.me().resumed = false;
+        self.me().entered = self.now;
         self.note_ending(call);
         let discount = self.discounted_cost(call);
         self.end_stepping();

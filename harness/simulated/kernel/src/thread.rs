@@ -101,6 +101,8 @@ pub struct Thread {
     pub(crate) order: u64,
     /// When it was last given the processor.
     pub since: u64,
+    /// When its current system call began.
+    pub(crate) entered: u64,
     /// Signals that it blocks, and those that are pending for it.
     pub blocked: u64,
     pub(crate) pending: u64,
@@ -141,6 +143,7 @@ impl Thread {
         until: 0,
         order: 0,
         since: 0,
+        entered: 0,
         blocked: 0,
         pending: 0,
         kept: 0,

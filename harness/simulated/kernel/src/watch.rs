@@ -32,6 +32,9 @@ pub struct Watch {
     /// The shim reports it, and the harness clears it.
     #[doc(hidden)]
     pub interruption: Interruption,
+    /// The id of the last thread that SIGPIPE has ended.
+    #[doc(hidden)]
+    pub broken_pipe: u32,
     /// The latest reported call and its result. The harness takes it.
     reported: (Call, i64),
     pending: bool,
@@ -48,6 +51,7 @@ impl Watch {
         interruptions: false,
         debugged: false,
         interruption: Interruption::NONE,
+        broken_pipe: 0,
         reported: (Call { number: 0, args: [0; 6] }, 0),
         pending: false,
     };

@@ -7,14 +7,25 @@ use squall_facts::activity::{Action, Socket, Verb};
 use squall_kernel::{Call, Kernel, numbers as nr};
 
 use crate::backtrace::Memory;
+use crate::gaps::call_name;
 
 /// The number of bytes that are noted of an action's data.
 pub(super) const HEAD: u64 = 2048;
+
+const READS: [u64; 5] = [nr::READ, nr::READV, nr::PREAD64, nr::RECVFROM, nr::RECVMSG];
+const WRITES: [u64; 6] = [nr::WRITE, nr::WRITEV, nr::PWRITE64, nr::PWRITEV, nr::SENDTO, nr::SENDMSG];
+
+/// The connection behind a descriptor of the running process.
+pub(super) fn socket(kernel: &Kernel, descriptor: u64) -> Option<Socket> {
+    kernel.ends_of(descriptor).map(|(hosts, ports)| Socket { hosts, ports })
+}
 
 /// The running process.
 pub(super) struct Caller<'a> {
     pub kernel: &'a Kernel,
     pub memory: Memory,
+    /// The socket on which the call began, if another thread has closed its descriptor since.
+    pub closed: Option<Socket>,
     /// The run's folder.
     pub dir: &'a Path,
 }
@@ -30,9 +41,16 @@ impl Caller<'_> {
         let opened = |path, flags: u64| match result {
             ..0 => Some(on_file(Verb::Open, self.path(path))).filter(|it| !it.file.starts_with('/')),
             _ if flags as i32 & libc::O_TRUNC != 0 => Some(on_file(Verb::Create, self.file(moved)?)),
+            _ if flags as i32 & libc::O_EXCL != 0 => Some(on_file(Verb::Open, self.file(moved)?)),
             _ => None,
         };
+        let named = |verb| Action { text: call_name(call.number), ..plain(verb) };
         let action = match call.number {
+            _ if [libc::EBADF, libc::EMFILE].contains(&(-result as i32)) => named(Verb::Call),
+            nr::FUTEX | nr::NANOSLEEP | nr::CLOCK_NANOSLEEP | nr::SELECT | nr::PSELECT6 => {
+                let (entered, _) = self.kernel.call_times(self.kernel.current.into());
+                Action { amount: self.kernel.now - entered, error: None, ..named(Verb::Wait) }
+            }
             nr::CLOSE => plain(Verb::Close),
             nr::CONNECT if self.memory.number(b, 2)? == libc::AF_UNIX as u64 => return None,
             nr::CONNECT if result == 0 || result == -i64::from(libc::EINPROGRESS) => {
@@ -57,8 +75,9 @@ impl Caller<'_> {
             nr::RECVFROM if d as i32 & libc::MSG_PEEK != 0 => return None,
             nr::RECVMSG if c as i32 & libc::MSG_PEEK != 0 => return None,
             _ if result == -i64::from(libc::EAGAIN) => timed_out(self.socket(a)?),
+            number if !READS.contains(&number) && !WRITES.contains(&number) => named(Verb::Call),
             number => {
-                let reads = matches!(number, nr::READ | nr::READV | nr::PREAD64 | nr::RECVFROM | nr::RECVMSG);
+                let reads = READS.contains(&number);
                 let action = match self.socket(a) {
                     socket @ Some(_) => {
                         Action { socket, ..plain(if reads { Verb::Receive } else { Verb::Send }) }
@@ -75,7 +94,7 @@ impl Caller<'_> {
     }
 
     fn socket(&self, descriptor: u64) -> Option<Socket> {
-        self.kernel.ends_of(descriptor).map(|(hosts, ports)| Socket { hosts, ports })
+        self.closed.or(socket(self.kernel, descriptor))
     }
 
     fn file(&self, descriptor: u64) -> Option<String> {

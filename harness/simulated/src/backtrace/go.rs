@@ -12,13 +12,21 @@ const MAGIC: [u64; 2] = [0xffff_fff0, 0xffff_fff1];
 /// The client of HTTP sends from a goroutine of its own, while its caller waits in the second function.
 pub(super) const HTTP_CLIENT: [&str; 2] =
     ["net/http.(*persistConn).writeLoop", "net/http.(*persistConn).roundTrip"];
-/// The functions in which goroutines wait for others, each with its usual name. Those in which they wait for work are left out.
-pub(super) const WAITS: [(&str, &str); 5] = [
+/// The functions in which goroutines wait, each with its usual name. Outer ones come first.
+pub(super) const WAITS: [(&str, &str); 13] = [
+    ("net/http.(*Transport).getConn", "http.Transport.getConn"),
+    ("net/http.(*persistConn).roundTrip", "http.RoundTrip"),
+    ("database/sql.(*DB).conn", "sql.DB.conn"),
+    ("sync.(*WaitGroup).Wait", "WaitGroup.Wait"),
+    ("sync.(*Cond).Wait", "Cond.Wait"),
     ("sync.runtime_SemacquireRWMutexR", "RWMutex.RLock"),
     ("sync.(*RWMutex).Lock", "RWMutex.Lock"),
     ("sync.(*Mutex).lockSlow", "Mutex.Lock"),
     ("internal/sync.(*Mutex).lockSlow", "Mutex.Lock"),
     ("runtime.chansend", "chan send"),
+    ("runtime.chanrecv", "chan receive"),
+    ("runtime.selectgo", "select"),
+    ("internal/poll.(*FD).Read", "Read"),
 ];
 /// Where a goroutine's record has its saved registers. The frame pointer has moved in Go 1.25.
 const SAVED_SP: u64 = 56;

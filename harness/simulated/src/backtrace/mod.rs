@@ -81,18 +81,34 @@ impl Symbols {
         names
     }
 
-    /// The goroutines that wait for a lock or to send, each with its stack pointer, that function, and its frames.
-    pub fn stuck_goroutines(&mut self, process: &Process) -> Vec<(u64, &'static str, Vec<Location>)> {
+    /// The goroutines that wait, each with its stack pointer, that function, and its frames.
+    pub fn waiting_goroutines(&mut self, process: &Process) -> Vec<(u64, &'static str, Vec<Location>)> {
         let (binaries, memory) = (&mut self.binaries, &Memory::of(process.real));
         let Some(program) = self.programs.get_mut(&process.id) else { return Vec::new() };
         let waiting = program.goroutines(binaries).map(|list| go::waiting(memory, list)).unwrap_or_default();
         let stuck = |first: StackFrame| {
             let frames = binaries.unwind(program, memory, first);
+            let name = |it: &StackFrame| binaries.code(program, it.pc).and_then(|(of, at)| of.function(at));
+            let names = Vec::from_iter(frames.iter().filter_map(name));
             let (_, name) =
-                go::WAITS.into_iter().find(|(function, _)| binaries.is_in(program, &frames, function))?;
+                go::WAITS.into_iter().find(|(function, _)| names.iter().any(|it| it == function))?;
             Some((first.sp, name, frames.iter().flat_map(|it| program.native(binaries, it.pc)).collect()))
         };
         waiting.into_iter().filter_map(stuck).collect()
+    }
+
+    /// Whether a process runs Node.js. That is known once one of its stacks was read.
+    pub fn is_node(&self, process: &Process) -> bool {
+        self.programs.get(&process.id).is_some_and(|it| matches!(it.runtime, Some(Runtime::V8(_))))
+    }
+
+    /// A thread's stack, and the modules of Node.js through which its innermost frame makes its call.
+    pub fn stack_and_modules(&mut self, state: &Shared, thread: usize) -> (Vec<Location>, Vec<String>) {
+        let (stack, kernel) = (self.stack(state, thread, None), &state.kernel);
+        match self.programs.get_mut(&kernel.processes[usize::from(kernel.threads[thread].process)].id) {
+            Some(Program { runtime: Some(Runtime::V8(v8)), .. }) => (stack, std::mem::take(&mut v8.modules)),
+            _ => (stack, Vec::new()),
+        }
     }
 
     /// The process has become another program.
@@ -119,7 +135,7 @@ impl Symbols {
             Some(Runtime::Python(python)) => python.stack(memory, thread.fs),
             Some(Runtime::V8(v8)) => {
                 frames.dedup_by_key(|it| it.fp);
-                frames.iter().filter_map(|it| v8.location(memory, it.fp)).collect()
+                v8.stack(memory, &frames)
             }
             Some(Runtime::Jvm(jvm)) => frames.last().map(|it| jvm.stack(memory, *it)).unwrap_or_default(),
             None if program.is_interpreter => Vec::new(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use squall_facts::activity::Location;
+use squall_kernel::arch::StackFrame;
 
 use super::{Exports, Memory};
 
@@ -11,6 +12,8 @@ const POSITIONS_BY_HEADER: [(i64, i64); 2] = [(54, 32), (64, 24)];
 const FUNCTION_DATA: i64 = 8;
 const ARRAY_LENGTH: i64 = 8;
 const ARRAY_DATA: u64 = 16;
+/// How the names of Node's own scripts begin.
+const BUILT_IN: &str = "node:";
 /// A string is followed through so many levels of parts.
 const NESTING_MAX: u32 = 8;
 
@@ -19,6 +22,8 @@ pub(super) struct V8 {
     constants: BTreeMap<String, i64>,
     /// By the names of scripts.
     sources: BTreeMap<String, Option<Vec<char>>>,
+    /// Those of Node.js itself that the last stack had above the user's frames.
+    pub modules: Vec<String>,
 }
 
 /// Objects are given by tagged pointers, which are one more than their addresses.
@@ -34,11 +39,24 @@ impl V8 {
         };
         let constants = BTreeMap::from_iter(exports.iter().filter_map(constant));
         // A build with compressed pointers has another shift.
-        (constants.get("SmiShiftSize") == Some(&31)).then(|| V8 { constants, sources: BTreeMap::new() })
+        (constants.get("SmiShiftSize") == Some(&31)).then(|| V8 {
+            constants,
+            sources: BTreeMap::new(),
+            modules: Vec::new(),
+        })
     }
 
-    /// `None` unless the frame is that of a function outside of Node.js itself.
-    pub fn location(&mut self, memory: &Memory, fp: u64) -> Option<Location> {
+    /// The functions of these frames that are outside of Node.js itself.
+    pub fn stack(&mut self, memory: &Memory, frames: &[StackFrame]) -> Vec<Location> {
+        let mut all = Vec::from_iter(frames.iter().filter_map(|it| self.location(memory, it.fp)));
+        self.modules =
+            all.iter().map(|it| it.file.clone()).take_while(|it| it.starts_with(BUILT_IN)).collect();
+        all.retain(|it| !it.file.starts_with(BUILT_IN));
+        all
+    }
+
+    /// `None` unless the frame is one of JavaScript.
+    fn location(&mut self, memory: &Memory, fp: u64) -> Option<Location> {
         let heap = Heap { constants: &self.constants, memory };
         let slot = |name| memory.word(fp.checked_add_signed(heap.constant(name)?)?);
         // Other frames have a number in place of the context.
@@ -47,8 +65,10 @@ impl V8 {
         let shared = heap.typed(shared, "type_SharedFunctionInfo__")?;
         let script = heap.typed(heap.field(shared, "class_SharedFunctionInfo__script_"), "type_Script__")?;
         let string = |name| heap.string(heap.field(script, name)?, NESTING_MAX);
-        let file =
-            Some(String::from_iter(string("class_Script__name__")?)).filter(|it| !it.starts_with("node:"))?;
+        let file = String::from_iter(string("class_Script__name__")?);
+        if file.starts_with(BUILT_IN) {
+            return Some(Location { file, ..Location::default() });
+        }
         let source = self.sources.entry(file.clone()).or_insert_with(|| string("class_Script__source__"));
         let mut location =
             Location { file: file.trim_start_matches("file://").to_owned(), ..Location::default() };

@@ -52,7 +52,7 @@ pub(super) fn wait(kernel: &Kernel, dir: &Path, call: String, stop: &dyn Fn() ->
 }
 
 /// Whether a debugger is still attached to a real process.
-pub(super) fn is_attached(pid: u32) -> bool {
+pub fn is_attached(pid: u32) -> bool {
     std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|it| !it.contains("TracerPid:\t0\n"))
 }
 

@@ -21,6 +21,7 @@ use super::visit::{Visit, Visitor};
 use crate::Failed;
 use crate::backtrace::Symbols;
 use crate::disk::Loss;
+use crate::recording::Recording;
 use crate::root::{Listings, Surroundings};
 use crate::sites::Namer;
 use crate::snapshot::Snapshots;
@@ -53,6 +54,7 @@ pub struct Controls {
     pub(crate) namer: Option<Namer>,
     pub(crate) visit: Option<Visit>,
     pub(crate) engine_variables: Vec<(OsString, OsString)>,
+    pub(crate) node_variables: Vec<(String, String)>,
     /// Where snapshots are kept, and what else than these controls decides the run.
     pub(crate) snapshots: Option<(Snapshots, Vec<u8>)>,
 }
@@ -95,6 +97,7 @@ pub(crate) struct Monitor {
     symbols: Symbols,
     pub namer: Option<Namer>,
     pub visitor: Visitor,
+    node_variables: Vec<(String, String)>,
     past: AppliedControls,
 }
 
@@ -122,9 +125,18 @@ impl Monitor {
             activity: (controls.trace_level == TraceLevel::Everything).then(Default::default),
             symbols: Symbols::default(),
             namer: controls.namer,
+            node_variables: controls.node_variables,
             visitor: Visitor::new(controls.visit, origin),
             past: AppliedControls::default(),
         })
+    }
+
+    /// The engine is about to start a program.
+    pub fn starting(&mut self, start: &mut crate::Start) {
+        if start.host != HARNESS {
+            start.env.extend(self.node_variables.iter().map(|(name, value)| (name.into(), value.into())));
+        }
+        self.visitor.saw(start);
     }
 
     pub fn dir(&self) -> &Path {
@@ -207,11 +219,9 @@ impl Monitor {
 
     /// Writes what was witnessed, if that was asked for.
     pub fn testify(&mut self, kernel: &mut Kernel, losses: &[Loss]) -> io::Result<()> {
-        if let Some(tap) = &mut self.tap {
-            tap.collect(kernel);
-            tap.keep(&self.dir)?;
+        if let (Some(tap), Some(activity)) = (self.tap.take(), self.activity.take()) {
+            Recording { traffic: tap.finish(kernel), activity: activity.finish() }.keep(&self.dir);
         }
-        self.activity.take().map_or(Ok(()), |it| it.keep(&self.dir))?;
         match self.trace_level {
             TraceLevel::Nothing => Ok(()),
             _ => self.past.witness.keep(kernel, losses, &self.dir),
@@ -266,7 +276,8 @@ impl Monitor {
             .min()
             .unwrap_or(0);
         kernel.watch.writes = self.trace_level == TraceLevel::Everything;
-        kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes);
+        kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes)
+            | self.activity.as_ref().map_or(0, |it| it.hosts_in_full);
         kernel.watch.sites = self.namer.is_some();
         kernel.watch.opens = self.inputs.is_some() && !self.visitor.has_command();
         Ok(())
@@ -275,6 +286,7 @@ impl Monitor {
     fn record_activity(&mut self, state: &Shared, ask: Ask, reported: Option<(Call, i64)>) {
         let interruption = state.kernel.watch.interruption;
         let Some(activity) = &mut self.activity else { return };
+        activity.broken_pipe(state.kernel.watch.broken_pipe);
         match (ask, reported) {
             (Ask::Exec, _) => self.symbols.forget(&state.kernel.processes[state.kernel.process()]),
             (Ask::Records, Some(call)) => activity.returned(state, &call, &self.dir, &mut self.symbols),

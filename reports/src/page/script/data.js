@@ -1,7 +1,7 @@
 // What the other parts read: the columns of operations, decoded, and how an operation is written.
 "use strict";
 const data = JSON.parse(document.getElementById("data").textContent);
-const n = data.process.length, OUTCOMES = ["ok", "fail", "info"];
+const n = data.process.length, OUTCOMES = ["ok", "fail", "unknown"];
 const index = new Int32Array(n), start = new Float64Array(n), took = Float64Array.from(data.took);
 for (let i = 0, at = 0, t = 0; i < n; i++) { at += data.index[i]; t += data.start[i]; index[i] = at; start[i] = t; }
 const processes = new Map(data.processes.map(([p, node, worker]) => [p, { node, worker }]));

@@ -108,8 +108,12 @@ impl Kernel {
 
     /// Raises SIGPIPE if `broken`. Returns `step` unless that ends the process.
     pub(crate) fn or_broken_pipe<P: Program>(&mut self, step: Step, broken: bool, program: &mut P) -> Step {
+        let thread = self.me().id;
         match broken.then(|| self.kill(self.process(), SIGPIPE, Some(self.current as usize), program)) {
-            Some(ended @ Step::Exit(_)) => ended,
+            Some(ended @ Step::Exit(_)) => {
+                self.watch.broken_pipe = thread;
+                ended
+            }
             _ => step,
         }
     }

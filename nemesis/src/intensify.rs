@@ -1,0 +1,47 @@
+//! Makes an injection stronger, to tell a fix from a change that only raises a limit.
+
+use std::time::Duration;
+
+use serde_json::{Map, Value as Json};
+use squall_engine::help::Help;
+use squall_engine::units::{format_duration, parse_duration};
+
+/// The values of plans that say how long a fault holds something up, or how far it moves a clock.
+const SIZES: [&str; 4] = ["mean_seconds", "delay_seconds", "stall_seconds", "offset_seconds"];
+
+/// Lets delays and offsets `grow`, and lets `factor` times as many requests be the first.
+pub fn intensify(
+    options: &mut Json,
+    plan: &mut Map<String, Json>,
+    help: Option<&Help>,
+    factor: u32,
+    grow: impl Fn(Duration) -> Duration,
+) {
+    for (_, value) in plan.iter_mut().filter(|(key, _)| SIZES.contains(&key.as_str())) {
+        let seconds = value.as_f64().unwrap_or(0.0);
+        *value = grow(Duration::try_from_secs_f64(seconds.abs()).unwrap_or_default())
+            .as_secs_f64()
+            .copysign(seconds)
+            .into();
+    }
+    // A plan does not repeat all options, and those may have their defaults.
+    for (name, schema) in help.map(Help::options).unwrap_or_default() {
+        let (key, value) = (format!("{name}_seconds"), options.get(&name).unwrap_or(&schema["default"]));
+        if let Some(time) = value.as_str().and_then(|it| parse_duration(it).ok())
+            && SIZES.contains(&&*key)
+            && !plan.contains_key(&key)
+        {
+            options[&name] = format_duration(grow(time)).into();
+        } else if let Some(count) = value.as_u64().filter(|_| name == "first") {
+            options[&name] = count.saturating_mul(factor.into()).min(u32::MAX.into()).into();
+        }
+    }
+}
+
+/// Lets an injection that hits a share of the requests, or the nth, hit all.
+pub fn hit_all(options: &mut Json, plan: &mut Map<String, Json>) {
+    if options.as_object_mut().and_then(|it| it.remove("nth")).is_some() {
+        options["share"] = 1.into();
+    }
+    plan.entry("share").and_modify(|share| *share = 1.into());
+}

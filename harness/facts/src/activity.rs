@@ -43,6 +43,8 @@ pub enum Verb {
     /// To so many bytes.
     Truncate,
     Log,
+    /// Logs an exception or a panic. The stack is that of the exception.
+    Exception,
     /// The fault `threads` holds the thread for so many nanoseconds.
     Stall,
     /// With this code.

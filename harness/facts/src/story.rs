@@ -121,8 +121,8 @@ pub enum Event {
     /// What a node does in one go. `more` of its calls are left out.
     Calls {
         operation: Option<u32>,
-        /// Whether the operation has ended by the first call.
-        is_after: bool,
+        /// Whether the operation has ended by the first call, and by the last.
+        is_after: [bool; 2],
         calls: Vec<Call>,
         more: u64,
         link: Option<Link>,

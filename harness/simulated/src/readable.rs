@@ -9,7 +9,8 @@ const PRINTABLE: f64 = 0.4;
 
 /// Whether a message is worth quoting. Random bytes are printable nearly as often, but are not UTF-8.
 pub(crate) fn is_text(head: &[u8]) -> bool {
-    let printable = head.iter().filter(|byte| byte.is_ascii_graphic() || **byte == b' ').count();
+    let characters = head.utf8_chunks().flat_map(|it| it.valid().chars());
+    let printable: usize = characters.filter(|it| !it.is_control()).map(char::len_utf8).sum();
     let invalid: usize = head.utf8_chunks().map(|it| it.invalid().len()).sum();
     let is_tls = matches!(head, [20..=23, 3, 1..=4, ..]);
     printable as f64 >= PRINTABLE * head.len() as f64 && 4 * invalid <= head.len() && !is_tls

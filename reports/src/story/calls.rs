@@ -10,9 +10,16 @@ pub(super) const ONLY_HERE: &str = "†";
 const LATER: u64 = 10_000_000;
 /// The number of reads in a row that are named.
 const PARTS: usize = 16;
+/// The innermost and the outermost frames that are named, and the bytes of a path that is named whole.
+const FRAMES: (usize, usize) = (5, 2);
+const PATH: usize = 32;
 
 fn line(Location { file, line, is_approximate, .. }: &Location) -> String {
     let onward = if *is_approximate { " ff." } else { "" };
+    let file = file
+        .rsplit_once('/')
+        .filter(|_| file.len() > PATH)
+        .map_or_else(|| file.clone(), |(_, name)| format!("…/{name}"));
     line.map_or_else(|| file.clone(), |line| format!("{file}:{line}{onward}"))
 }
 
@@ -24,23 +31,32 @@ pub(crate) fn place(location: &Location) -> String {
 }
 
 pub(super) fn places(locations: &[Location]) -> String {
-    Vec::from_iter(locations.iter().map(place)).join(" ← ")
+    new_places(locations, &[])
 }
 
-/// For each call, what it does and where. A place lacks the outer frames that the call before it has had.
+/// The innermost frame and those that are not `known`. Of many, both ends.
+fn new_places(locations: &[Location], known: &[&Location]) -> String {
+    let is_new = |at: &usize| {
+        *at == 0 || !known.contains(&&locations[*at]) && !locations[..*at].contains(&locations[*at])
+    };
+    let mut shown = Vec::from_iter((0..locations.len()).filter(is_new));
+    if shown.len() > FRAMES.0 + FRAMES.1 {
+        shown.drain(FRAMES.0..shown.len() - FRAMES.1);
+    }
+    let run = |run: &[usize]| Vec::from_iter(run.iter().map(|at| place(&locations[*at]))).join(" ← ");
+    Vec::from_iter(shown.chunk_by(|a, b| a + 1 == *b).map(run)).join(" ← … ← ")
+}
+
+/// For each call, what it does and where. A place lacks the callers that an earlier call has had.
 pub(crate) fn rows(calls: &[Call]) -> Vec<(String, String)> {
-    let (mut known, mut time): (&[Location], _) = (&[], None);
+    let (mut known, mut time) = (Vec::new(), None);
     let mut all = Vec::new();
     for call @ Call { locations, .. } in calls {
-        let news = locations.iter().rposition(|it| !known.contains(it)).map_or(1, |last| last + 1);
         let is_late = time.replace(call.at_nanos).is_some_and(|before| call.at_nanos > before + LATER);
         let when = if is_late { format!("at {} ", at(call.at_nanos)) } else { String::new() };
         let mark = if call.only_here { ONLY_HERE } else { "" };
-        all.push((
-            format!("{when}{}{}{mark}", deed(call), remark(call)),
-            places(&locations[..news.min(locations.len())]),
-        ));
-        known = if locations.is_empty() { known } else { locations };
+        all.push((format!("{when}{}{}{mark}", deed(call), remark(call)), new_places(locations, &known)));
+        known.extend(locations);
     }
     all
 }
@@ -84,6 +100,8 @@ fn deed(Call { verb, peer, serves, file, amount, offset, text, parts, error, .. 
             ("find", format!("its connection with {peer} closed"))
         }
         Verb::Receive => ("receive", format!("{data}from {peer}")),
+        Verb::Exception => ("report", format!("{data}with the stack")),
+        Verb::Connect if error.is_none() => ("begin", format!("to connect to {peer}")),
         Verb::Connect => ("connect", format!("to port {amount}")),
         Verb::Close => ("close", format!("its connection with {peer}")),
         Verb::TimeOut => ("time", format!("out waiting for {peer}")),

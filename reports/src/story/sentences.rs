@@ -78,7 +78,12 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
             let lasts = optional(ended, |(lasts, _)| format!(" for {}", duration(*lasts)));
             let effect = optional(ended, |(_, effect)| format!(" ({})", shorten(effect, 120)));
             let leader = optional(leader, |node| format!(" {node} was last seen to lead."));
-            format!("The fault {kind}{lasts}: {description}{effect}.{leader}")
+            let reset = if kind == "clock" && ended.is_some() {
+                " At its end, the clock jumps to the right time."
+            } else {
+                ""
+            };
+            format!("The fault {kind}{lasts}: {description}{effect}.{reset}{leader}")
         }
         Event::Hit { description, was_leader, backtrace } => {
             let led = if *was_leader { "; it was last seen to lead" } else { "" };
@@ -164,8 +169,12 @@ fn sentence(event: &Event, node: Option<&str>) -> String {
                 Link::Key(it) => format!(", with the key of #{it},"),
                 Link::Connection(it) => format!(", on a connection that it later uses for #{it},"),
             });
-            let during =
-                optional(operation, |it| format!("{} #{it}, ", if *is_after { "After" } else { "During" }));
+            let during = optional(operation, |it| {
+                format!(
+                    "{} #{it}, ",
+                    ["During", "During and after", "After"][is_after.iter().filter(|it| **it).count()]
+                )
+            });
             format!("{during}{node}{link} {}{more}.", clauses(calls).join("; "))
         }
         Event::NeverWith { operation, value, call } => format!(

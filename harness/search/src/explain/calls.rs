@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use squall_facts::activity::{Action, Verb};
+use squall_facts::activity::{Action, Socket, Verb};
 use squall_facts::story::{Call, Remark};
 use squall_history::Op;
 use squall_reports::text::shorten;
@@ -29,7 +29,7 @@ impl Trails {
     pub fn kind(&self, index: usize) -> u64 {
         let Action { verb, socket, file, amount, text, error, stack, .. } = self.action(index);
         let said = match verb {
-            Verb::Log => template(text),
+            Verb::Log | Verb::Exception => template(text),
             Verb::Send | Verb::Receive => match text.split([' ', '{', '[']).next().unwrap_or_default() {
                 first if first.starts_with("HTTP/") => {
                     mix(0, text.split(' ').nth(1).unwrap_or_default().as_bytes())
@@ -40,10 +40,12 @@ impl Trails {
             Verb::Call | Verb::Crash => template(text),
             _ => 0,
         };
-        // The lines of JavaScript are exact only until it is compiled.
+        // The lines of JavaScript are exact only until it is compiled, and its callers depend on timing.
         let frames = self.activity.stacks[*stack]
             .iter()
-            .map(|it| (&it.function, it.line.filter(|_| !it.file.ends_with("js"))));
+            .enumerate()
+            .take_while(|(depth, it)| *depth == 0 || !it.file.ends_with("js"))
+            .map(|(_, it)| (&it.function, it.line.filter(|_| !it.file.ends_with("js"))));
         let port = socket.map(|it| (it.serves(), it.ports[0].min(it.ports[1])));
         mix(
             said,
@@ -65,12 +67,25 @@ impl Trails {
         others.filter_map(|it| self.operation(it)).collect()
     }
 
+    pub fn has_line(&self, index: usize) -> bool {
+        self.activity.stacks[self.action(index).stack].iter().any(|it| it.line.is_some())
+    }
+
     pub fn has(&self, index: usize, word: &str) -> bool {
         words(&self.action(index).text).any(|it| it == word)
     }
 
     pub fn operation(&self, index: usize) -> Option<u32> {
         if let Trail::Operation(number) = self.trails[index] { Some(number) } else { None }
+    }
+
+    /// Whether its thread does no more work after this exception.
+    pub fn is_fatal(&self, index: usize) -> bool {
+        let last = self.action(index);
+        let mut later = self.activity.actions[index..]
+            .iter()
+            .filter(|it| (it.process, it.task) == (last.process, last.task));
+        later.all(|it| !matches!(it.verb, Verb::Send | Verb::Receive))
     }
 
     /// Whether this reply is the last action on a connection whose process goes on for long.
@@ -131,7 +146,14 @@ impl Trails {
                 changed.filter_map(|it| Some(it.split_once(':')?.0.to_owned())).collect(),
             ));
         } else if !reads(socket.other_end()) {
-            return Some(Remark::NeverRead);
+            // Calls on unconnected sockets are not on record.
+            let is_there = |it: Socket| (it.hosts[0], it.ports[0]) == (socket.hosts[1], socket.ports[1]);
+            return self
+                .activity
+                .actions
+                .iter()
+                .any(|it| it.socket.is_some_and(is_there))
+                .then_some(Remark::NeverRead);
         }
         let reader = self
             .senders
@@ -143,6 +165,21 @@ impl Trails {
             (!socket.serves() && !action.text.is_empty() && !reads(socket)).then_some(Remark::NeverAnswered)
         )
     }
+}
+
+/// Whether a text is only the bytes of binary data that happen to be letters.
+fn is_residue(text: &str) -> bool {
+    let words = Vec::from_iter(text.split_whitespace().take(20));
+    let is_stray = |it: &&&str| it.len() == 1 && !it.starts_with(|c: char| c.is_ascii_digit());
+    words.len() > 2 && 2 * words.iter().filter(is_stray).count() > words.len()
+}
+
+fn is_logger(function: &str) -> bool {
+    let name = function.to_lowercase();
+    name.contains("logger")
+        || name
+            .split(['.', '/', '-', ':'])
+            .any(|it| ["log", "hclog", "logrus", "zap", "zerolog"].contains(&it))
 }
 
 impl Teller<'_> {
@@ -166,13 +203,17 @@ impl Teller<'_> {
             .map(|it| of.action(*it))
             .filter(|it| it.amount == amount && it.text.ends_with(&text));
         let text = match verb {
+            Verb::Write if is_residue(&text) => String::new(),
             Verb::Send | Verb::Receive => shorten(&gist(sent.map_or(&text, |it| &it.text)), CHARS[0]),
             Verb::Write => shorten(&Vec::from_iter(text.split_whitespace()).join(" "), CHARS[0]),
-            Verb::Log => shorten(&readable(&text), CHARS[1]),
+            Verb::Log | Verb::Exception => shorten(&readable(&text), CHARS[1]),
             _ => text,
         };
         let (peer, serves) = (socket.map(|it| self.host(it.hosts[1])), socket.is_some_and(|it| it.serves()));
-        let locations = self.code.locations(&of.activity.stacks[stack]);
+        let stack = &of.activity.stacks[stack];
+        // Who calls the logger says more than how that works.
+        let caller = stack.iter().position(|it| verb != Verb::Log || !is_logger(&it.function));
+        let locations = self.code.locations(&stack[caller.unwrap_or(0)..]);
         Call {
             at_nanos: at,
             verb,

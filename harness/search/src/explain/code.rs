@@ -15,8 +15,8 @@ use crate::run::logs::entries;
 use crate::run::stored::secrets_read;
 
 /// The number of the project's frames that are told, and of those of a library that it calls.
-const FRAMES: usize = 5;
-const OF_LIBRARY: usize = 4;
+const FRAMES: usize = 16;
+const OF_LIBRARY: usize = 16;
 /// The lines before and after a location, and the characters of each.
 const AROUND: (u32, u32) = (7, 4);
 const LINE_MAX: usize = 200;
@@ -70,13 +70,15 @@ impl Code {
             let within = LIBRARIES.iter().find_map(|folder| it.file.rfind(folder));
             Location { file: within.map_or(&*it.file, |at| &it.file[at + 1..]).to_owned(), ..it.clone() }
         };
+        // Without lines, the outer frames say little.
+        let most = if stack.iter().any(|it| it.line.is_some()) { OF_LIBRARY } else { 3 };
         let library = stack.iter().take_while(|it| self.find(&it.file).is_none());
-        let library = library.filter(|it| own.is_empty() || it.line.is_some()).take(OF_LIBRARY).map(foreign);
+        let library = library.filter(|it| own.is_empty() || it.line.is_some()).take(most).map(foreign);
         [library.collect(), own].concat()
     }
 
     /// The path within the project of a file that a program names.
-    fn find(&self, file: &str) -> Option<PathBuf> {
+    pub fn find(&self, file: &str) -> Option<PathBuf> {
         let project = self
             .project
             .as_ref()

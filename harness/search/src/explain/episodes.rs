@@ -11,11 +11,11 @@ use squall_history::{History, Op};
 use squall_reports::internal::{Step, StepFields, StepKind};
 
 use super::sequences::reversals;
-use super::tell::{SAME_MOMENT, Teller};
+use super::tell::Teller;
 use super::trails::{CLIENTS, Trail, Trails};
 
 /// The most calls of a step.
-pub(super) const CALLS: usize = 10;
+pub(super) const CALLS: usize = 12;
 /// An episode ends with a pause of so many nanoseconds, unless it waits for a reply.
 const PAUSE: u64 = 100_000_000;
 
@@ -48,13 +48,17 @@ pub(super) struct Episodes<'a> {
     /// The kinds of the twin's actions.
     usual: Option<BTreeSet<u64>>,
     operations: BTreeSet<u32>,
-    /// The last actions before a fault has ended or held their process, the writes to files that have lost data, and a copy of the anomaly's value.
+    /// See [`Teller::at_risk`].
     pub at_risk: BTreeSet<usize>,
     /// The kinds of lines that a timer logs. One that comes during an operation has nothing to do with it.
     periodic: BTreeSet<u64>,
     /// See [`reversals`].
     reversals: BTreeMap<usize, (u64, usize)>,
     pub history: &'a History,
+    /// Each process's first action in the user's code.
+    first_lines: BTreeMap<u32, usize>,
+    /// Whether the anomaly is a crash.
+    is_crash: bool,
 }
 
 pub(super) fn changes_file(action: &Action) -> bool {
@@ -77,10 +81,6 @@ impl Episodes<'_> {
             .is_some_and(|it| self.trails.action(index).at <= self.history.op(it as usize).end)
     }
 
-    pub fn has_line(&self, index: usize) -> bool {
-        self.trails.activity.stacks[self.trails.action(index).stack].iter().any(|it| it.line.is_some())
-    }
-
     pub fn weight(&self, index: usize) -> Weight {
         let action = self.trails.action(index);
         let (serves, stack) =
@@ -90,11 +90,22 @@ impl Episodes<'_> {
         match action.verb {
             _ if action.process == 0 => Weight::Nothing,
             Verb::Crash => Weight::Culprit,
+            Verb::Exception if self.usual.is_some() && !is_new => Weight::Routine,
+            Verb::Exception if self.trails.is_fatal(index) && self.is_crash => Weight::Culprit,
+            Verb::Exception => Weight::Deviation,
+            // Runtimes keep files of their own, and probe for what may not exist.
+            _ if stack.is_empty()
+                && (action.verb == Verb::Call
+                    || !action.file.is_empty() && self.first_lines.get(&action.process) > Some(&index)) =>
+            {
+                Weight::Nothing
+            }
             _ if self.reversals.contains_key(&index) && self.is_of_anomaly(index) => Weight::Deviation,
             Verb::Wait if self.trails.trails[index] == Trail::Other(index) => Weight::Nothing,
             Verb::Wait => Weight::Routine,
             Verb::Call | Verb::Close if !is_new => Weight::Nothing,
             Verb::Call | Verb::Close if action.amount > 0 || action.error.is_some() => Weight::Deviation,
+            Verb::Close if serves && !is_opaque => Weight::Routine,
             Verb::Log if self.periodic.contains(&self.kinds[index]) => Weight::Nothing,
             Verb::Stall => match self.trails.meanwhile(index) {
                 others if others.is_empty() || stack.is_empty() => Weight::Nothing,
@@ -107,7 +118,15 @@ impl Episodes<'_> {
             Verb::Close | Verb::TimeOut | Verb::Receive if action.amount == 0 && (serves || !is_new) => {
                 Weight::Nothing
             }
-            Verb::Connect if action.error.is_none() => Weight::Nothing,
+            Verb::Connect if action.error.is_none() => {
+                let next =
+                    self.trails.activity.actions[index + 1..].iter().find(|it| it.socket == action.socket);
+                if next.is_some_and(|it| it.verb == Verb::Close) && !is_opaque {
+                    Weight::Routine
+                } else {
+                    Weight::Nothing
+                }
+            }
             Verb::Exit if !is_new => Weight::Nothing,
             Verb::Log if is_opaque => Weight::Nothing,
             Verb::Send | Verb::Receive if is_opaque => Weight::Routine,
@@ -117,7 +136,7 @@ impl Episodes<'_> {
             {
                 Weight::Symptom
             }
-            _ if self.at_risk.contains(&index) => Weight::AtRisk,
+            _ if self.at_risk.contains(&index) && !(is_new && action.verb == Verb::Create) => Weight::AtRisk,
             verb if is_new && (verb == Verb::Read || action.error.is_some()) => Weight::Symptom,
             _ if is_new => Weight::Deviation,
             _ if serves || action.host == CLIENTS => Weight::Routine,
@@ -157,11 +176,11 @@ impl Episodes<'_> {
 
     /// Its most telling call: the first of the heaviest that has a line.
     pub fn key(&self, episode: &[usize]) -> (Weight, bool, Reverse<usize>) {
-        episode.iter().map(|it| (self.weight(*it), self.has_line(*it), Reverse(*it))).max().unwrap_or((
-            Weight::Nothing,
-            false,
-            Reverse(0),
-        ))
+        episode
+            .iter()
+            .map(|it| (self.weight(*it), self.trails.has_line(*it), Reverse(*it)))
+            .max()
+            .unwrap_or((Weight::Nothing, false, Reverse(0)))
     }
 
     /// Its calls, with reads in a row from one place as one.
@@ -176,13 +195,16 @@ impl Episodes<'_> {
     /// At most [`CALLS`] of these actions: the heaviest, each kind twice at most, and both ends.
     pub fn shortened(&self, episode: &[usize]) -> Episode {
         let (mut kept, mut counts) = (episode.to_vec(), BTreeMap::new());
-        let has_culprit = self.key(episode).0 == Weight::Culprit;
+        let (weight, _, Reverse(key)) = self.key(episode);
+        let has_culprit = weight == Weight::Culprit;
         kept.retain(|it| {
             !has_culprit || self.trails.action(*it).verb != Verb::Stall || self.weight(*it) == Weight::Culprit
         });
         kept.retain(|it| *counts.entry(self.kinds[*it]).and_modify(|count| *count += 1).or_insert(1) <= 2);
         let ends = [kept.first().copied(), kept.last().copied()];
-        kept.sort_by_cached_key(|it| Reverse((ends.contains(&Some(*it)), self.weight(*it))));
+        kept.sort_by_cached_key(|it| {
+            (Reverse((ends.contains(&Some(*it)), self.weight(*it))), it.abs_diff(key))
+        });
         kept.truncate(CALLS);
         kept.sort_unstable();
         kept
@@ -202,6 +224,12 @@ impl Teller<'_> {
             periodic: self.twin.map(|twin| periodic(&twin.trails)).unwrap_or_default(),
             reversals: self.twin.map(|twin| reversals(trails, &twin.trails)).unwrap_or_default(),
             history: self.history,
+            first_lines: (0..trails.trails.len())
+                .rev()
+                .filter(|it| trails.has_line(*it))
+                .map(|it| (trails.action(it).process, it))
+                .collect(),
+            is_crash: self.is_crash,
         };
         let all = episodes.all(self.until);
         let mut told = episodes.of_operations(&all, ops);
@@ -216,7 +244,10 @@ impl Teller<'_> {
             })
         };
         told.extend(all.iter().rfind(answers).filter(|it| {
-            ops.is_empty() && episodes.key(it).1 && !told.iter().any(|other| episodes.is_like(it, other))
+            ops.is_empty()
+                && !self.is_crash
+                && episodes.key(it).1
+                && !told.iter().any(|other| episodes.is_like(it, other) && episodes.is_like(other, it))
         }));
         let decisive =
             told.iter().map(|it| episodes.key(it)).max().filter(|(weight, ..)| *weight > Weight::Work);
@@ -226,7 +257,7 @@ impl Teller<'_> {
             let (operation, more) =
                 (trails.operation(index), (episodes.groups(episode).len() - calls.len()) as u64);
             let link = episodes.link(episode, &own).filter(|_| !own.contains(&episode));
-            let is_after = !episodes.is_within_operation(episode[0]);
+            let is_after = [0, episode.len() - 1].map(|at| !episodes.is_within_operation(episode[at]));
             let mut step = Step::of(
                 &Event::Calls { operation, is_after, calls, more, link },
                 first.at,
@@ -302,43 +333,6 @@ impl Teller<'_> {
             (episodes.is_only_here(index) && trails.is_abandoned(index))
                 .then(|| Remark::Abandoned(abandoned()))
         })
-    }
-
-    /// The first write of an operation's value that is not for that operation, as to a snapshot.
-    fn copied(&self, trails: &Trails, op: &Op<'_>) -> Option<usize> {
-        let value = self.mark(op)?;
-        let is_copy = |it: &usize| {
-            trails.action(*it).verb == Verb::Write
-                && trails.operation(*it) != Some(op.index)
-                && trails.has(*it, &value)
-        };
-        (0..trails.trails.len()).find(is_copy)
-    }
-
-    fn at_risk(&self, trails: &Trails, ops: &[Op<'_>]) -> BTreeSet<usize> {
-        let actions = &trails.activity.actions;
-        let last_before = |(at, host): (u64, u8)| {
-            let at = self.since_origin(at);
-            actions.iter().rposition(|it| {
-                it.host == host && changes_file(it) && (it.at..it.at + SAME_MOMENT).contains(&at)
-            })
-        };
-        let is_lost = |it: &usize| {
-            let (action, losses) = (&actions[*it], self.witnessed.losses.iter());
-            let later = losses
-                .filter(|it| it.node == usize::from(action.host) && self.since_origin(it.at) >= action.at);
-            changes_file(action)
-                && later.flat_map(|it| &it.files).any(|it| [&action.file, &action.text].contains(&&it.name))
-        };
-        let lost = ops.iter().flat_map(|op| trails.along(Trail::Operation(op.index))).filter(is_lost);
-        self.witnessed
-            .held
-            .iter()
-            .map(|it| (it.at, it.host))
-            .filter_map(last_before)
-            .chain(lost)
-            .chain(ops.first().and_then(|op| self.copied(trails, op)))
-            .collect()
     }
 }
 

@@ -10,6 +10,7 @@ mod faults;
 pub(crate) mod needs;
 mod operations;
 mod quotes;
+mod risks;
 mod selection;
 mod sequences;
 mod stuck;
@@ -27,11 +28,8 @@ use squall_campaign::internal::{clear_leftovers, remove_tree};
 use squall_campaign::run::simulation::{keep_story, story};
 use squall_campaign::store;
 use squall_campaign::{Refused, Registry, home};
-use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
 use squall_engine::Stop;
-use squall_facts::details::Circumstances;
-use squall_facts::notes::Property;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
 use squall_reports::text::shorten;
@@ -182,10 +180,7 @@ impl Inquiry<'_> {
     /// such threads too, or shrinking would slip to another bug.
     async fn keep_stuck_threads(&self, lab: &mut Lab<'_>) -> anyhow::Result<()> {
         let (Stored { plan, result, .. }, found) = (self.stored, self.stored.history()?);
-        let is_eventually = |anomaly: &Anomaly| {
-            let time = Circumstances::read(&anomaly.details).time;
-            Property::all(&found).any(|(note, it)| Some(note.time) == time && it.kind == "eventually")
-        };
+        let is_eventually = |anomaly| tell::is_eventually(&found, anomaly);
         if result.faults.is_empty()
             || !result.checks.values().flat_map(|check| &check.anomalies).all(is_eventually)
         {

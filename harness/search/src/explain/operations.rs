@@ -58,7 +58,8 @@ fn decisive<'a>(history: &'a History, anomaly: &Anomaly) -> Vec<Op<'a>> {
             anomaly.operations.len() == ALIKE && a.start < b.end && b.start < a.end
                 || shared.filter(|(a, b)| a == b && !a.is_nil()).count() > 0
         };
-        if matches!(&all[..], [a, b] if !is_pair(a, b)) {
+        if matches!(&all[..], [a, b] if !is_pair(a, b) || anomaly.operations.len() > TOLD && (a.key, a.input) != (b.key, b.input))
+        {
             all.pop();
         }
     } else if all.len() == TOLD {
@@ -164,8 +165,10 @@ fn context<'a>(history: &'a History, ops: &[Op<'a>], numbers: &[i64]) -> Vec<Op<
     };
     let mut all = Vec::from_iter(earlier.iter().rev().filter(is_named).take(2));
     // The last addition to a list says nothing about an earlier one.
-    if all.is_empty() && (ops.len() == 1 || last.output.as_list().is_none()) {
-        all.extend(earlier.iter().rev().take(if ops.len() == 1 { TOLD - 1 } else { 1 }));
+    // Nor does that to a system without keys, whose values may be unrelated.
+    let is_related = !last.key.is_nil() || !accesses(last).is_empty() || last.input.is_nil();
+    if all.is_empty() && is_related && (ops.len() == 1 || last.output.as_list().is_none()) {
+        all.extend(earlier.iter().rev().take(if ops.len() == 1 { ALIKE } else { 1 }));
     }
     all.into_iter().filter(|op| ops.iter().all(|it| it.index != op.index)).copied().collect()
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_facts::activity::{Action, Verb};
 use squall_facts::story::{Link, Remark};
-use squall_history::Op;
+use squall_history::{Op, Value};
 
 use super::episodes::{CALLS, Episode, Episodes, Weight, changes_file};
 use super::trails::CLIENTS;
@@ -32,20 +32,20 @@ impl Episodes<'_> {
         let is_called = |caller: &&Episode| {
             self.key(caller).1 && self.actions(caller).any(|it| it.socket == end && !it.text.is_empty())
         };
-        let is_unread =
-            episode.iter().take(CALLS).any(|it| self.trails.remark(*it) == Some(Remark::NeverRead));
+
         weight <= if has_line { Weight::Routine } else { Weight::Work }
             && end.is_some()
-            && !is_unread
             && callers.iter().any(is_called)
     }
 
     /// What it shares with one of the `later` episodes of the anomaly's operations.
     pub fn link(&self, episode: &[usize], later: &[&Episode]) -> Option<Link> {
         let own = self.trails.action(episode[0]);
-        let key = |index| {
-            self.trails.operation(index).map(|it| self.history.op(it as usize).key).filter(|it| !it.is_nil())
+        let is_rare = |key: &&Value| {
+            !key.is_nil() && 3 * self.history.ops().filter(|it| it.key == *key).count() <= self.history.len()
         };
+        let key =
+            |index| self.trails.operation(index).map(|it| self.history.op(it as usize).key).filter(is_rare);
         let with = |other: &&Episode| {
             let (first, number) = (self.trails.action(other[0]), self.trails.operation(other[0])?);
             let mut sockets = self.actions(episode).filter_map(|it| it.socket).filter(|it| !it.serves());
@@ -137,6 +137,14 @@ impl Episodes<'_> {
         others.retain(|it| {
             self.trails.action(it[it.len() - 1]).at >= from || it.iter().any(|it| self.at_risk.contains(it))
         });
+        // Before a crash, the troubles of other nodes are seldom its cause.
+        if let Some(culprit) = others
+            .iter()
+            .find(|it| self.key(it).0 == Weight::Culprit)
+            .map(|it| self.trails.action(it[0]).host)
+        {
+            others.retain(|it| self.trails.action(it[0]).host == culprit || self.key(it).0 > Weight::Symptom);
+        }
         // Of those that only suffer the fault, the last that shares something with the anomaly is the likeliest cause.
         let link = |it: &Episode| {
             (self.key(it).0 >= Weight::Symptom)

@@ -38,7 +38,9 @@ impl Teller<'_> {
             it.until - it.since >= STUCK
                 && (self.trouble_begins()..self.until).contains(&self.since_origin(it.since))
                 && it.stack.iter().any(|it| it.line.is_some())
-                && !twin.waits.get(&it.stack).is_some_and(is_idle)
+// Libraries have threads that look for work now and then.
+&& (it.timeout.is_none() || it.call.contains("sleep") || it.stack.iter().any(|it| self.code.find(&it.file).is_some()))
+&& !twin.waits.get(&it.stack).is_some_and(is_idle)
         };
         let mut all = Vec::from_iter(witnessed.waiting.iter().filter(is_stuck));
         all.sort_by_key(|it| (it.since, Reverse(it.stack.len())));
@@ -73,6 +75,16 @@ impl Teller<'_> {
                 || it.stack.is_empty()
                 || self.twin.is_none_or(|twin| !twin.waits.contains_key(&it.stack))
         });
+        // In a program with lines, a thread without any belongs to the runtime.
+        let has_lines = |wait: &Blocked| {
+            let activity = self.trails.map(|it| &it.activity);
+            activity.is_some_and(|all| {
+                all.actions.iter().any(|it| {
+                    it.process == wait.process && all.stacks[it.stack].iter().any(|it| it.line.is_some())
+                })
+            })
+        };
+        waits.retain(|it| it.peer.is_some() || !it.stack.is_empty() || !has_lines(it));
         // Threads that wait for work from one that is stuck on a connection are only a consequence.
         let has_peer = waits.iter().any(|it| it.peer.is_some());
         waits.retain(|it| it.peer.is_some() == has_peer);

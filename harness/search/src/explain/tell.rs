@@ -4,8 +4,9 @@ use std::path::Path;
 
 use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
+use squall_facts::activity::Verb;
 use squall_facts::details::Circumstances;
-use squall_facts::notes::{Fact, ProgramExit};
+use squall_facts::notes::{Fact, ProgramExit, Property};
 use squall_facts::story::{Event, Rank};
 use squall_history::{History, Note};
 use squall_reports::internal::{Step, StepKind, Story};
@@ -40,6 +41,8 @@ pub(super) struct Teller<'a> {
     pub until: u64,
     /// Whether a step has a lost reply that concerns the anomaly. Other lost replies would only distract from it.
     pub has_told_loss: bool,
+    /// Whether the anomaly is the end of a program, or a panic.
+    pub is_crash: bool,
     pub facts: Vec<(Rank, Step)>,
 }
 
@@ -76,6 +79,7 @@ pub(super) fn steps(
         since,
         until,
         has_told_loss: false,
+        is_crash: ["unexpected-exit", "panic"].contains(&&*anomaly.kind),
         facts: Vec::new(),
     };
     teller.faults(&unneeded);
@@ -86,13 +90,26 @@ pub(super) fn steps(
         teller.lost_replies();
     }
     teller.notes(anomaly);
-    teller.blocked(siblings);
-    teller.stuck();
+    if !teller.is_crash {
+        teller.blocked(siblings);
+    }
+    if !teller.is_crash && anomaly.operations.is_empty() || is_eventually(history, anomaly) {
+        teller.stuck();
+    }
     let words = last_words(dir, anomaly).map(|words| readable(&words));
     let Circumstances { node, ended, log_end, .. } = Circumstances::read(&anomaly.details);
     let log_end = log_end.and_then(|log| log.lines().next_back().map(readable));
     teller.quotes(dir, siblings, anomaly, words.as_deref().or(log_end.as_deref()));
+    // After the crash itself come only its repetitions and its effects.
+    let calls = teller.located().filter(|_| teller.is_crash).into_iter().flat_map(|it| &it.fields.calls);
+    let crashed =
+        calls.filter(|it| matches!(it.verb, Verb::Crash | Verb::Exception)).map(|it| it.at_nanos).max();
     let mut facts = teller.facts;
+    facts.retain(|(rank, it)| {
+        *rank == Rank::Cause
+            || crashed
+                .is_none_or(|at| it.at_nanos + if it.kind == StepKind::Log { SAME_MOMENT } else { 0 } <= at)
+    });
     // Where a thread is stuck says more than what has led there.
     if let Some(stuck) = facts.iter().position(|(_, it)| {
         it.kind == StepKind::Blocked && it.fields.locations.iter().any(|it| it.line.is_some())
@@ -143,6 +160,12 @@ pub(super) fn steps(
     steps
 }
 
+/// Whether an anomaly is a property that has not become true.
+pub(super) fn is_eventually(history: &History, anomaly: &Anomaly) -> bool {
+    let time = Circumstances::read(&anomaly.details).time;
+    Property::all(history).any(|(note, it)| Some(note.time) == time && it.kind == "eventually")
+}
+
 /// An explanation on one line. A long one ends with what is wrong, so it loses its middle.
 fn conclusion(explanation: &str) -> String {
     let all = Vec::from_iter(explanation.split_whitespace()).join(" ");
@@ -161,7 +184,7 @@ pub(super) fn hint(trails: Option<&Trails>) -> Option<String> {
     let of_nodes = activity.actions.iter().filter(|it| it.host != super::trails::CLIENTS);
     of_nodes.flat_map(|it| &activity.stacks[it.stack]).all(|it| it.line.is_none()).then(|| {
         "No lines are named, because the programs have no debug information that squall reads. Build them with `-g` (Cargo: `debug = 1`; Go: no \
-         `-ldflags=-w`), and do not strip them."
+         `-ldflags=-w`), and do not strip them. Of interpreters, it reads CPython 3.8 to 3.14, Node.js 20 to 24 and Java 17 to 25."
             .into()
     })
 }

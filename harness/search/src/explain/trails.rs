@@ -131,7 +131,13 @@ impl Follower<'_> {
         let is_work = action.verb == Verb::Write
             || action.verb == Verb::Send && action.socket.is_some_and(|it| !it.serves());
         if let marked @ Some(_) = is_work.then(|| self.by_value(action, MARK_MIN)).flatten() {
-            return marked;
+            // A later request may ask for the same value.
+            let asks = |trail: &Trail| {
+                let request =
+                    self.owed.get(&(action.process, *trail)).and_then(|it| self.connections[it].request);
+                request.is_some_and(|it| self.by_value(&self.actions[it], MARK_MIN) == marked)
+            };
+            return open(own).filter(asks).or(marked);
         }
         match (action.verb, action.socket.is_some_and(Socket::serves)) {
             (Verb::Receive, true) if action.amount > 0 => of(sender),
@@ -154,9 +160,13 @@ impl Follower<'_> {
                 of(latest)
             }
             (Verb::Stall | Verb::Wait, _) => open(own),
-            (Verb::Exit | Verb::Crash, _) => open(own).or(of(within(10 * IDLE, own))),
+            (Verb::Exit | Verb::Crash | Verb::Exception, _) => {
+                open(own).or(of(within(10 * IDLE, own))).or(of(within(HAND_OVER / 10, neighbour)))
+            }
             _ => (open(own).or_else(|| self.by_value(action, 1)))
                 .or(open(within(HAND_OVER, neighbour)))
+                .or(of(within(HAND_OVER, neighbour)
+                    .filter(|it| !action.file.is_empty() && self.actions[*it].file == action.file)))
                 .or(of(within(IDLE, own))),
         }
     }

@@ -163,7 +163,7 @@ impl Teller<'_> {
                 .actions
                 .iter()
                 .any(|it| it.host == last.host && it.at > healed.max(last.at) + QUIET);
-            episodes.has_line(*it) && lives && later(*it, healed.max(last.at)) >= REGULAR
+            here.has_line(*it) && lives && later(*it, healed.max(last.at)) >= REGULAR
         };
         // A server's writes stop because its requests do.
         let index = lasts

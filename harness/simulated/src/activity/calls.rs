@@ -85,7 +85,9 @@ impl Caller<'_> {
                     None if matches!(a, 1 | 2) && !reads => plain(Verb::Log),
                     None => on_file(if reads { Verb::Read } else { Verb::Write }, self.file(a)?),
                 };
-                let data = (action.verb != Verb::Read).then(|| self.data(call, moved.min(HEAD))).flatten();
+                // An exception has its message and its stack in one write.
+                let most = if action.verb == Verb::Log { 8 * HEAD } else { HEAD };
+                let data = (action.verb != Verb::Read).then(|| self.data(call, moved.min(most))).flatten();
                 let offset = matches!(number, nr::PWRITE64 | nr::PWRITEV).then_some(d);
                 return Some((Action { amount: moved, offset, ..action }, data.unwrap_or_default()));
             }

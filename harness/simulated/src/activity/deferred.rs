@@ -12,7 +12,7 @@ use squall_kernel::{Call, numbers as nr};
 /// How the names of Node's modules begin.
 const HTTP: [&str; 2] = ["node:_http_agent", "node:internal/deps/undici"];
 const FILES: [&str; 2] = ["node:fs", "node:internal/fs/"];
-/// A request is sent, or its connection begun, within so many nanoseconds.
+/// Work begins within so many nanoseconds.
 const SOON: u64 = 2_000_000;
 
 type Stack = Vec<Location>;
@@ -24,8 +24,8 @@ pub(super) struct Deferred {
     /// Whether one of the `requests` is under way, so that the next replaces them.
     is_sent: bool,
     connecting: BTreeMap<Socket, Stack>,
-    /// The jobs for the pool since it last had none, and the number that are done.
-    jobs: (Vec<Stack>, usize),
+    /// The jobs for the pool that no call has followed yet.
+    jobs: Vec<(u64, Stack)>,
     /// Who has opened each descriptor. `writeFile` goes on without the user's code.
     opened: BTreeMap<u64, Stack>,
 }
@@ -39,7 +39,7 @@ impl Deferred {
             self.requests.push((now, stack));
             self.is_sent = false;
         } else if is_in(&FILES) && call.number == nr::FUTEX {
-            self.jobs.0.push(stack);
+            self.jobs.push((now, stack));
         }
     }
 
@@ -57,12 +57,10 @@ impl Deferred {
     }
 
     /// The place of another thread's call on a file. Each one must be shown, since it ends a job.
-    pub fn job(&mut self, call: &Call, result: i64) -> Stack {
-        let stack = common(self.jobs.0.iter());
-        self.jobs.1 += 1;
-        if self.jobs.1 >= self.jobs.0.len() {
-            self.jobs = Default::default();
-        }
+    pub fn job(&mut self, call: &Call, result: i64, began: u64) -> Stack {
+        let stack =
+            common(self.jobs.iter().filter(|(at, _)| (*at..at + SOON).contains(&began)).map(|(_, it)| it));
+        self.jobs.retain(|(at, _)| *at > began);
         match call.number {
             nr::OPEN | nr::OPENAT if result >= 0 => drop(self.opened.insert(result as u64, stack.clone())),
             nr::CLOSE => drop(self.opened.remove(&call.args[0])),

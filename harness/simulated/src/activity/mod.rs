@@ -14,7 +14,7 @@ use squall_kernel::address::HARNESS;
 use squall_kernel::arch::StackFrame;
 use squall_kernel::{BEGIN, Call, Shared, numbers as nr};
 
-use crate::backtrace::{Memory, Symbols};
+use crate::backtrace::{Memory, Symbols, exception};
 use crate::decoders::Decoders;
 use crate::readable::{Headers, is_text, text_of};
 use crate::stall::saved_frame;
@@ -85,7 +85,7 @@ impl Recorder {
         let last = self.latest.get(&(action.process, action.task)).map(|it| &mut self.actions[*it]);
         if let Some((last, head)) = last.filter(|(last, head)| continues(&action, last, head)) {
             last.amount += action.amount;
-            return head.extend(data.iter().take(HEAD as usize - head.len()));
+            return head.extend(data.iter().take((HEAD as usize).saturating_sub(head.len())));
         }
         let mut stack =
             if action.process == 0 { Vec::new() } else { symbols.stack(state, thread, Some(frame)) };
@@ -113,7 +113,7 @@ impl Recorder {
         if kernel.threads[thread].id != process.id {
             let only_asks = matches!(call.number, nr::STATX | nr::ACCESS | nr::MKDIR | nr::MKDIRAT);
             let is_job = only_asks || call.number != nr::FUTEX && kernel.is_activity(call, result);
-            return is_job.then(|| deferred.job(call, result));
+            return is_job.then(|| deferred.job(call, result, kernel.call_times(thread).0));
         } else if matches!(call.number, nr::CLOCK_GETTIME | nr::FUTEX | nr::SOCKET) {
             deferred.ask(call, kernel.now, symbols.stack_and_modules(state, thread));
         }
@@ -162,10 +162,43 @@ impl Recorder {
         self.actions.push((action, data));
     }
 
-    pub fn finish(self) -> Option<Activity> {
+    /// Makes one action of the lines with which a thread prints an exception.
+    fn join_exceptions(&mut self) {
+        let (mut bursts, mut current): (Vec<Vec<usize>>, _) = (Vec::new(), BTreeMap::new());
+        for (index, (action, _)) in self.actions.iter().enumerate() {
+            // Go prints a panic from two stacks, so the task cannot be the key.
+            let last = current.get(&action.process).filter(|(_, at)| action.at < at + TOGETHER);
+            let place = last.map_or(bursts.len(), |(place, _)| *place);
+            if action.verb == Verb::Log {
+                bursts.extend(last.is_none().then(Vec::new));
+                bursts[place].push(index);
+                current.insert(action.process, (place, action.at));
+            }
+        }
+        let mut is_joined = vec![false; self.actions.len()];
+        for burst in bursts {
+            let text_of = |it: &usize| String::from_utf8_lossy(&self.actions[*it].1);
+            let text = String::from_iter(burst.iter().map(text_of));
+            let Some((message, stack)) = exception(&text) else { continue };
+            let Some(index) = burst.iter().copied().rfind(|it| text_of(it).contains(&format!("{message}\n")))
+            else {
+                continue;
+            };
+            let (count, printer) = (self.stacks.len(), self.actions[index].0.stack);
+            burst.iter().for_each(|it| is_joined[*it] = *it != index && self.actions[*it].0.stack == printer);
+            let (action, data) = &mut self.actions[index];
+            (action.verb, action.amount, *data) = (Verb::Exception, 0, message.into());
+            action.stack = *self.stacks.entry(stack).or_insert(count);
+        }
+        let mut is_joined = is_joined.into_iter();
+        self.actions.retain(|_| is_joined.next() == Some(false));
+    }
+
+    pub fn finish(mut self) -> Option<Activity> {
         if self.is_full() {
             return None;
         }
+        self.join_exceptions();
         let (mut stacks, mut decoders) = (vec![Vec::new(); self.stacks.len()], Decoders::default());
         self.stacks.into_iter().for_each(|(stack, index)| stacks[index] = stack);
         let mut headers: [Headers; 2] = Default::default();

@@ -12,7 +12,7 @@ use super::{DEPTH_MAX, Exports, Memory};
 const CALLER_SP: u64 = 8;
 const METHOD: u64 = 24;
 const BYTECODE: [u64; 3] = [64, 72, 80];
-const STANDARD: [&str; 7] = ["java/", "javax/", "jdk/", "sun/", "com/sun/", "kotlin/", "scala/"];
+pub(super) const STANDARD: [&str; 7] = ["java/", "javax/", "jdk/", "sun/", "com/sun/", "kotlin/", "scala/"];
 
 /// The offset or address of each `Type::field`, and the size of each `Type`.
 #[derive(Debug)]

@@ -8,6 +8,7 @@ mod go;
 mod jvm;
 mod mappings;
 mod memory;
+mod printed;
 mod python;
 mod v8;
 
@@ -24,6 +25,7 @@ use crate::stall::saved_frame;
 use binary::Binary;
 use mappings::Mapping;
 pub(crate) use memory::Memory;
+pub(crate) use printed::exception;
 
 /// The most frames that are followed, and the number of functions that name a site.
 const DEPTH_MAX: usize = 128;

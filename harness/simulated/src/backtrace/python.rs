@@ -1,4 +1,4 @@
-//! Reads the frames of CPython 3.10 to 3.14. In a build with another layout, no frame has a code object.
+//! Reads the frames of CPython 3.8 to 3.14. In a build with another layout, no frame has a code object.
 
 use std::iter::successors;
 
@@ -43,6 +43,7 @@ const V10: Layout = Layout {
     instructions: None,
     characters: [48, 72],
 };
+const V8: Layout = Layout { instruction: 104, ..V10 };
 const V11: Layout = Layout {
     threads: [48, 16],
     thread_id: 152,
@@ -82,6 +83,7 @@ const NEAR: u64 = 4096;
 
 #[derive(Debug)]
 pub(super) struct Python {
+    minor: u64,
     layout: Layout,
     runtime: u64,
     code_type: u64,
@@ -91,9 +93,14 @@ impl Python {
     /// `file` is the path of the program or library with these exports.
     pub fn of(exports: &Exports, file: &str, memory: &Memory) -> Option<Python> {
         let minor = exports.get("Py_Version").and_then(|at| memory.number(at + 2, 1));
-        let minor = minor.or(file.contains("python3.10").then_some(10))?;
-        let layout = *[V10, V11, V12, V13, V14].get(minor.checked_sub(10)? as usize)?;
-        Some(Python { layout, runtime: *exports.get("_PyRuntime")?, code_type: *exports.get("PyCode_Type")? })
+        let minor = minor.or_else(|| (8..=10).find(|it| file.contains(&format!("python3.{it}"))))?;
+        let layout = *[V8, V8, V10, V11, V12, V13, V14].get(minor.checked_sub(8)? as usize)?;
+        Some(Python {
+            minor,
+            layout,
+            runtime: *exports.get("_PyRuntime")?,
+            code_type: *exports.get("PyCode_Type")?,
+        })
     }
 
     pub fn stack(&self, memory: &Memory, thread_pointer: u64) -> Vec<Location> {
@@ -124,6 +131,9 @@ impl Python {
             Some(first) => {
                 line_offset(&table, memory.word(frame + layout.instruction)?.saturating_sub(code + first) / 2)
             }
+            None if self.minor < 10 => {
+                Some(oldest_line_offset(&table, memory.number(frame + layout.instruction, 4)?))
+            }
             None => old_line_offset(&table, 2 * memory.number(frame + layout.instruction, 4)?),
         };
         let line =
@@ -145,7 +155,7 @@ impl Python {
     }
 }
 
-fn is_standard(file: &str) -> bool {
+pub(super) fn is_standard(file: &str) -> bool {
     let is_installed = file.contains("/lib/python3") || file.contains("/lib64/python3");
     file.starts_with('<') || file == "__init__" || is_installed && !file.contains("-packages/")
 }
@@ -179,4 +189,13 @@ fn old_line_offset(table: &[u8], byte: u64) -> Option<i64> {
         line += if pair[1] == 0x80 { 0 } else { i64::from(pair[1] as i8) };
         (byte < end).then_some(line)
     })
+}
+
+/// The same before 3.10, where a pair's lines apply after its bytes.
+fn oldest_line_offset(table: &[u8], byte: u64) -> i64 {
+    let passed = table.chunks_exact(2).scan(0, |end, pair| {
+        *end += u64::from(pair[0]);
+        (*end <= byte).then_some(i64::from(pair[1] as i8))
+    });
+    passed.sum()
 }

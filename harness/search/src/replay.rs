@@ -63,6 +63,8 @@ pub struct ReplayOptions {
     pub stop_at: Option<StopAt>,
     /// The node that waits; by default that of the operation, or the only one.
     pub node: Option<String>,
+    /// Whether a fix need not hold under harsher faults than the run's.
+    pub same_faults: bool,
     /// Whether gdb is started on this terminal when the node waits.
     pub gdb: bool,
     /// Further variables for the nodes' programs, such as a log level.
@@ -82,6 +84,7 @@ impl ReplayOptions {
             trace: Vec::new(),
             stop_at: None,
             node: None,
+            same_faults: false,
             gdb: false,
             variables: Vec::new(),
         }

@@ -24,7 +24,7 @@ use crate::{Exit, Refused, Registry, exit};
 const KILLED: u32 = 128 + 9;
 
 /// The flags for simulated runs.
-pub(crate) fn replay_flags() -> [Arg; 12] {
+pub(crate) fn replay_flags() -> [Arg; 13] {
     let flag = |name: &'static str, value: &'static str, help: &'static str| {
         Arg::new(name).long(name).value_name(value).help(help)
     };
@@ -33,6 +33,7 @@ pub(crate) fn replay_flags() -> [Arg; 12] {
             .value_parser(value_parser!(u32).range(1..=1_000_000)),
         flag("time-limit", "TIME", "Time for the nearby runs [default: 5min; 8s if they cannot show a fix]").value_parser(parse_duration),
         flag("parallel", "N", "Nearby runs at a time [default: one for each processor]").value_parser(value_parser!(u16).range(1..=1024)),
+        Arg::new("same-faults").long("same-faults").action(ArgAction::SetTrue).help("Verify a fix without longer, stronger and later faults"),
         flag("trace", "NODE", "Print the system calls of these simulated nodes, as strace does").value_delimiter(',').action(ArgAction::Append),
         flag("stop-at", "TIME", "Stop a simulated node at this time of the report, until gdb attaches").value_parser(parse_duration),
         flag("stop-at-op", "N", "Stop a simulated node when this operation is invoked, until gdb attaches")
@@ -83,6 +84,7 @@ pub(crate) fn replay_with(
     let operation = flags.get_one("stop-at-op").copied().map(StopAt::Operation);
     options.stop_at = flags.get_one::<Duration>("stop-at").copied().map(StopAt::Time).or(operation);
     options.node = flags.get_one("node").cloned();
+    options.same_faults = flags.get_flag("same-faults");
     options.gdb = flags.get_flag("gdb");
     options.variables = flags.get_many("env").into_iter().flatten().cloned().collect();
     if let Some(number) = flags.get_one("stop-at-step") {

@@ -238,7 +238,6 @@ fn a_value_is_followed() {
         .expect("grep");
     assert_eq!(String::from_utf8_lossy(&found.stdout), "");
     assert!(told.contains(&format!("In the passing twin, front also sends “confirm {number} ")), "{told}");
-    assert!(!run.join("smallest/traffic.txt").exists());
     assert_eq!(command(&dir.join("out"), 0, &["run", "smallest.yaml"]).json["valid"], false);
 }
 

@@ -15,7 +15,7 @@ use crate::run::logs::entries;
 use crate::run::stored::secrets_read;
 
 /// The number of the project's frames that are told, and of those of a library that it calls.
-const FRAMES: usize = 16;
+const FRAMES: usize = 32;
 const OF_LIBRARY: usize = 16;
 /// The lines before and after a location, and the characters of each.
 const AROUND: (u32, u32) = (7, 4);

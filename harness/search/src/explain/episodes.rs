@@ -192,7 +192,7 @@ impl Episodes<'_> {
         episode.chunk_by(|a, b| read(a).is_some() && read(a) == read(b)).collect()
     }
 
-    /// At most [`CALLS`] of these actions: the heaviest, each kind twice at most, and both ends.
+    /// At most [`CALLS`] of these actions: the heaviest, if there are more each kind twice at most, and both ends.
     pub fn shortened(&self, episode: &[usize]) -> Episode {
         let (mut kept, mut counts) = (episode.to_vec(), BTreeMap::new());
         let (weight, _, Reverse(key)) = self.key(episode);
@@ -200,7 +200,10 @@ impl Episodes<'_> {
         kept.retain(|it| {
             !has_culprit || self.trails.action(*it).verb != Verb::Stall || self.weight(*it) == Weight::Culprit
         });
-        kept.retain(|it| *counts.entry(self.kinds[*it]).and_modify(|count| *count += 1).or_insert(1) <= 2);
+        kept.retain(|it| {
+            *counts.entry(self.kinds[*it]).and_modify(|count| *count += 1).or_insert(1) <= 2
+                || episode.len() <= CALLS
+        });
         let ends = [kept.first().copied(), kept.last().copied()];
         kept.sort_by_cached_key(|it| {
             (Reverse((ends.contains(&Some(*it)), self.weight(*it))), it.abs_diff(key))

@@ -215,6 +215,16 @@ async fn leave_out_faults(
     Ok(best)
 }
 
+/// A plan that has these steps in place of all its faults.
+pub(crate) fn with_schedule(plan: &RunPlan, schedule: Vec<StepPlan>) -> RunPlan {
+    let mut plan = RunPlan { schedule, faults: Vec::new(), lanes: None, ..plan.clone() };
+    let mut options = plan.simulation();
+    options.only_faults = None;
+    plan.time_limit = options.amendment.take().and_then(|it| it.end).unwrap_or(plan.time_limit);
+    plan.set_simulation(&options);
+    plan
+}
+
 /// What a run costs, in virtual milliseconds.
 fn length(plan: &RunPlan) -> u128 {
     (plan.warm_up + plan.time_limit + STARTING).as_millis()
@@ -236,12 +246,7 @@ struct Reduction<'a, 'b> {
 
 impl Reduction<'_, '_> {
     fn with_schedule(&self, schedule: Vec<StepPlan>) -> RunPlan {
-        let mut plan = RunPlan { schedule, faults: Vec::new(), lanes: None, ..self.best.plan.clone() };
-        let mut options = plan.simulation();
-        options.only_faults = None;
-        plan.time_limit = options.amendment.take().and_then(|it| it.end).unwrap_or(plan.time_limit);
-        plan.set_simulation(&options);
-        plan
+        with_schedule(&self.best.plan, schedule)
     }
 
     fn plain_schedule(&self) -> anyhow::Result<RunPlan> {

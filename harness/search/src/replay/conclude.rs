@@ -117,14 +117,15 @@ impl Replay<'_> {
             return Ok((Conclusion::StillFails, text));
         }
         let mut harsher = stronger::Harsher::default();
-        if search.shows_gone() {
+        if search.shows_gone() && !self.options.same_faults {
             self.observer.replay_note("no nearby run has the anomaly; trying harsher faults");
             harsher = stronger::search(&mut brancher, &self.stored).await?;
         }
         if let Some((how, plan)) = &harsher.same {
             let command = self.keep(plan).await?;
             let text = format!(
-                "still fails: no nearby run does, but one with {how} has the same anomaly\nto reproduce: {command}"
+                "still fails: no nearby run does, but one with {how} has the same anomaly\n\
+                 if the system need not survive that, add --same-faults\nto reproduce: {command}"
             );
             return Ok((Conclusion::StillFails, text));
         }
@@ -145,7 +146,9 @@ impl Replay<'_> {
         if runs_before > 0 {
             evidence += &format!("; {failed_before} of {runs_before} did before");
         }
-        if harsher.passed > 0 {
+        if self.options.same_faults {
+            evidence += "; harsher faults were not tried";
+        } else if harsher.passed > 0 {
             evidence += &format!("; {} with harsher faults pass too", harsher.passed);
         }
         let hidden = search.doubt.as_ref().filter(|_| search.may_be_hidden());

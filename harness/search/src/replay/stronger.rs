@@ -13,6 +13,7 @@ use super::branches::{Brancher, Ending};
 use crate::experiment::with_only;
 use crate::reduce::candidates::works;
 use crate::reduce::finer::unbranched;
+use crate::reduce::with_schedule;
 use crate::run::stored::Stored;
 
 /// How many times as long and strong the faults are, and by how many milliseconds they come later.
@@ -87,15 +88,11 @@ fn variants(stored: &Stored, registry: &Registry) -> anyhow::Result<Vec<(String,
     let smallest = story(&stored.dir).and_then(|it| Stored::read(&stored.dir.join(it.run)).ok());
     let source = smallest.as_ref().unwrap_or(stored);
     let mut plan = RunPlan {
-        schedule: source.steps(false)?,
-        faults: Vec::new(),
-        lanes: None,
         expect: Default::default(),
-        ..unbranched(&source.plan)
+        ..with_schedule(&unbranched(&source.plan), source.steps(false)?)
     };
     let mut options = plan.simulation();
-    (options.only_faults, options.only_operations, options.listings) = (None, None, Default::default());
-    plan.time_limit = options.amendment.take().and_then(|it| it.end).unwrap_or(plan.time_limit);
+    (options.only_operations, options.listings) = Default::default();
     plan.set_simulation(&options);
     let mut all = Vec::new();
     if !plan.schedule.is_empty() {

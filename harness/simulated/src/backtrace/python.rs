@@ -116,7 +116,11 @@ impl Python {
             .filter(is_meant)
             .find_map(|it| follow(it, self.layout.frame));
         let frames = successors(first, |it| memory.pointer(it + self.layout.previous));
-        frames.take(DEPTH_MAX).filter_map(|frame| self.location(memory, frame)).collect()
+        // What has started an event loop is not the caller of its tasks.
+        let all = frames.take(DEPTH_MAX).filter_map(|frame| self.location(memory, frame));
+        all.take_while(|it| !it.file.ends_with("/asyncio/events.py"))
+            .filter(|it| !is_standard(&it.file))
+            .collect()
     }
 
     fn location(&self, memory: &Memory, frame: u64) -> Option<Location> {
@@ -124,7 +128,10 @@ impl Python {
         // From 3.14 on, the lowest bits are a tag.
         let code = memory.pointer(frame + layout.code)? & !3;
         memory.word(code + TYPE).filter(|it| *it == self.code_type)?;
-        let file = self.string(memory, code + layout.file).filter(|it| !is_standard(it))?;
+        let file = self.string(memory, code + layout.file)?;
+        if is_standard(&file) {
+            return Some(Location { file, ..Location::default() });
+        }
         let table = memory.pointer(code + layout.lines)?;
         let table = memory.bytes(table + DATA, memory.word(table + LENGTH)?)?;
         let later = match layout.instructions {

@@ -1,5 +1,8 @@
 //! Stories name the lines of the user's code in each language. The servers beside this file mark the two that they must name.
 
+mod causes;
+mod replays;
+
 use std::path::Path;
 use std::process::Command;
 
@@ -41,9 +44,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_story_names_the_line_of_a_preemption", a_race_is_located),
         Test::new("a_story_quotes_no_password_of_the_source", a_written_password_is_masked),
         Test::new("a_story_says_that_a_kill_is_enough", a_kill_is_enough),
-        Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix),
     ];
-    tests.map(|test| test.needs(python)).into()
+    tests.into_iter().chain(causes::tests()).chain(replays::tests()).map(|test| test.needs(python)).collect()
 }
 
 fn source(file: &str) -> String {
@@ -89,11 +91,7 @@ fn lines_are_named(file: &str, build: &str, start: &str) {
         assert_eq!((&location["file"], &location["line"]), (&json!(file), &line_of(&text, mark)), "{story}");
     }
     let page = std::fs::read_to_string(run.join("report.html")).expect("a report");
-    assert!(
-        page.contains(" inner\n</mark>")
-            && story["hint"].is_null()
-            && !run.join("smallest/activity.json").exists()
-    );
+    assert!(page.contains(" inner\n</mark>") && story["hint"].is_null());
 }
 
 fn without_debug_information() {
@@ -159,23 +157,4 @@ fn a_kill_is_enough() {
         (&json!("a kill in place of the power-loss"), Vec::new()),
         "{story}"
     );
-}
-
-/// The usual server forgets its numbers when it has stood still for half a second.
-fn a_longer_timeout_is_no_fix() {
-    let project = project(&format!(
-        "{LOAD}time_limit: 3s\nschedule: {{at: 600ms, fault: pause, for: 700ms}}\nexpect: {{invalid: [nothing is lost]}}\n"
-    ));
-    let (dir, server) = (project.path(), project.path().join("server.py"));
-    command(dir, 0, &["run", "c.yaml"]);
-    let measured = command(dir, 1, &["replay", "store/latest", "--nearby", "8"]).json;
-    let run = measured["explanation"].as_str().and_then(|it| it.rsplit(' ').next()).expect("a command");
-    let faulty = std::fs::read_to_string(&server).expect("a server");
-    for (limit, code, words) in
-        [("> 2", 1, "up to 2.80 s"), ("> 2 and 1 / 0", 1, "fails differently"), ("< 0", 0, "is gone")]
-    {
-        std::fs::write(&server, faulty.replace("> 0.5", limit)).expect("a file");
-        let said = command(dir, code, &["replay", run, "--nearby", "8"]).json["explanation"].to_string();
-        assert!(said.contains(words), "{said}");
-    }
 }

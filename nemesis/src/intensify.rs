@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_engine::help::Help;
 use squall_engine::units::{format_duration, parse_duration};
 
 /// The values of plans that say how long a fault holds something up, or how far it moves a clock.
-const SIZES: [&str; 4] = ["mean_seconds", "delay_seconds", "stall_seconds", "offset_seconds"];
+const SIZES: [&str; 5] = ["mean_seconds", "delay_seconds", "stall_seconds", "offset_seconds", "step_seconds"];
 
 /// Lets delays and offsets `grow`, and lets `factor` times as many requests be the first.
 pub fn intensify(
@@ -44,4 +44,33 @@ pub fn hit_all(options: &mut Json, plan: &mut Map<String, Json>) {
         options["share"] = 1.into();
     }
     plan.entry("share").and_modify(|share| *share = 1.into());
+}
+
+/// Lets a failpoint that is aimed at certain calls fire often, and at any. Returns whether it was aimed.
+pub fn widen(options: &mut Json, plan: &mut Map<String, Json>) -> bool {
+    let keys = ["after", "before"];
+    let is_aimed = keys
+        .iter()
+        .flat_map(|key| [options.get(key), plan.get(*key)])
+        .flatten()
+        .any(|it| it.as_str().is_some_and(|it| !it.is_empty()));
+    for map in options.as_object_mut().into_iter().chain([plan]).filter(|_| is_aimed) {
+        map.retain(|key, _| !keys.contains(&&**key) && !["times", "seed", "every_seconds"].contains(&&**key));
+    }
+    is_aimed
+}
+
+/// Turns the single errors of a failpoint on files into errors that last, so that a retry meets one too.
+pub fn persist(name: &mut String, options: &mut Json, plan: &mut Map<String, Json>) {
+    let before = plan.get("before").unwrap_or(&options["before"]).as_str().unwrap_or_default();
+    let calls = match before.split(' ').next() {
+        _ if name != "failpoint-error" => return,
+        Some("") => json!(["write", "fsync"]),
+        Some(call @ ("read" | "write" | "fsync")) => json!([call]),
+        _ => return,
+    };
+    for map in options.as_object_mut().into_iter().chain([plan]) {
+        map.retain(|key, _| ["on", "targets", "bounded", "nodes", "exact", "instead"].contains(&&**key));
+    }
+    (*name, options["calls"], options["share"]) = ("disk-error".into(), calls, 1.into());
 }

@@ -103,6 +103,10 @@ impl About<'_> {
         let more = if found.last.len() > 6 { ", …" } else { "" };
         match states.as_slice() {
             [] => text.push_str("which no order explains."),
+            // The search applies an open call only where that helps, so it has not seen all states.
+            _ if found.calls.iter().any(|c| c.index != found.fatal && c.is_open()) => {
+                text.push_str("yet no legal order of the others allows that.")
+            }
             [one] => text.push_str(&format!("yet every legal order of the others leads to {one}.")),
             several => text.push_str(&format!(
                 "yet the legal orders of the others lead only to: {}{more}.",

@@ -11,6 +11,7 @@ mod listings;
 mod properties;
 mod stronger;
 mod study;
+mod variants;
 
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
@@ -193,11 +194,19 @@ pub async fn replay(
         stored.plan.nodes = descriptions(registry).nodes_needed(&stored.plan.target);
     }
     let mut plan = plan(registry, &stored, options)?;
-    if expects_anomaly(&stored.result) && !options.inspects() {
+    if expects_anomaly(&stored.result) {
         observer.replay_note(
             "warning: this run expects its anomaly, so exit code 0 means that it is still there; to verify a fix, first measure \
              the failure with `--nearby 200`",
         );
+    }
+    let description = Path::new(&plan.target.name);
+    let namesake = description.file_name().and_then(|it| Path::new(it).canonicalize().ok());
+    if description.is_file() && namesake.is_some() && namesake != description.canonicalize().ok() {
+        observer.replay_note(&format!(
+            "warning: this tests {}, and not the file of that name in this folder",
+            description.display()
+        ));
     }
     let runs = Reruns::new(Runner::of(registry, &plan, stop)?, &options.store, "replay", observer)?;
     let summary = ReplaySummary {

@@ -27,12 +27,6 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
     let is_this_run = story.run == "." && prefix.is_empty();
     html! {
         p { b { (prose(&story.needs, false)) } }
-        div.scroll { table.story { tbody { @for (number, time, step) in story.numbered() { tr.decisive[step.fields.decisive] {
-            td.right.num.soft { (number) "." }
-            td.right.num style="white-space:nowrap" { (time) }
-            td style="white-space:normal;overflow-wrap:anywhere" { (cell(step, number, is_this_run)) }
-        } } } } }
-        @for note in story.footnotes() { p.soft { (prose(&note, false)) } }
         p.soft {
             "Times and operations are those of "
             @if is_this_run { "this run" } @else {
@@ -41,6 +35,12 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
             ", which has " (story.size()) ". "
             a href=(href(&format!("{prefix}{}", story.campaign))) { "Its campaign" }
         }
+        div.scroll { table.story { tbody { @for (number, time, step) in story.numbered() { tr.decisive[step.fields.decisive] {
+            td.right.num.soft { (number) "." }
+            td.right.num style="white-space:nowrap" { (time) }
+            td style="white-space:normal;overflow-wrap:anywhere" { (cell(step, number, is_this_run)) }
+        } } } } }
+        @for note in story.footnotes() { p.soft { (prose(&note, false)) } }
         (super::sequence::diagram(story))
         @if !story.rising.is_empty() { (rising(story)) }
     }

@@ -12,20 +12,22 @@ const LATER: u64 = 10_000_000;
 const PARTS: usize = 16;
 /// The innermost and the outermost frames that are named, and the bytes of a path that is named whole.
 const FRAMES: (usize, usize) = (5, 2);
-const PATH: usize = 32;
+const PATH: usize = 50;
 
 fn line(Location { file, line, is_approximate, .. }: &Location) -> String {
     let onward = if *is_approximate { " ff." } else { "" };
-    let file = file
-        .rsplit_once('/')
-        .filter(|_| file.len() > PATH)
-        .map_or_else(|| file.clone(), |(_, name)| format!("…/{name}"));
+    let folder = file.rmatch_indices('/').nth(1).filter(|_| file.len() > PATH);
+    let file = folder.map_or_else(|| file.clone(), |(at, _)| format!("…{}", &file[at..]));
     line.map_or_else(|| file.clone(), |line| format!("{file}:{line}{onward}"))
 }
 
 pub(crate) fn place(location: &Location) -> String {
     // The path of a Go package is mostly the address of its repository.
-    let name = location.function.rsplit('/').next().filter(|it| !it.is_empty());
+    let function = &*location.function;
+    let is_version =
+        |rest: &str| rest.strip_prefix('v').is_some_and(|it| it.starts_with(|c: char| c.is_ascii_digit()));
+    let name = function.rmatch_indices('/').map(|(at, _)| &function[at + 1..]).find(|it| !is_version(it));
+    let name = name.or(Some(function)).filter(|it| !it.is_empty());
     let name = name.map(|it| format!("`{}`", shorten(it, 90))).unwrap_or_default();
     format!("{name} {}", line(location)).trim().to_owned()
 }

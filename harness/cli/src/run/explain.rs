@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgMatches, Args, FromArgMatches as _};
 use squall_campaign::run::runtime;
 use squall_engine::units::parse_duration;
-use squall_reports::internal::Story;
+use squall_reports::internal::{Step, StepKind, Story};
 use squall_search::internal::{ExplainOptions, export};
 
 use super::{Console, interruptible};
@@ -16,6 +16,8 @@ use crate::output::{print, print_json, say};
 use crate::{Exit, Refused, Registry};
 
 pub(crate) const EXPLAIN: &str = "explain";
+/// The virtual time that a short command takes.
+const COMMAND_NANOS: u64 = 50_000_000;
 
 #[derive(Debug, Args)]
 struct ExplainArgs {
@@ -54,7 +56,7 @@ pub(crate) fn explain(registry: &Registry, flags: &ArgMatches) -> anyhow::Result
     let options = ExplainOptions { store, time_limit, again };
     runtime()?.block_on(interruptible(async |stop| {
         let told = |story: &Story, folder: &Path| match format {
-            Format::Human => Ok(print(&(story.text() + "\n")).map(|()| print_paths(story, folder))?),
+            Format::Human => tell(story, folder),
             Format::Json => Ok(()),
         };
         let (folder, story) =
@@ -92,16 +94,31 @@ fn print_paths(story: &Story, folder: &Path) {
     if let Some((number, node, time)) =
         story.stops().min_by_key(|(it, ..)| !story.steps[it - 1].fields.decisive)
     {
-        let (node, time) = (squall_cluster::shell_word(node), time / 1000);
         note(&format!("a debugger: squall replay {run} --stop-at-step {number} --gdb"));
-        note(&format!(
-            "a command on the node then: squall replay {run} --node {node} --at {time}us --exec 'ls -l'"
-        ));
+        // A fault or a crash may end the node before the command does.
+        let ends = |it: &Step| {
+            matches!(it.kind, StepKind::Fault | StepKind::Anomaly)
+                && (time..time + COMMAND_NANOS).contains(&it.at_nanos)
+        };
+        let (node, at) = (squall_cluster::shell_word(node), time / 1000);
+        note(&match story.steps.iter().any(ends) {
+            true => format!("the nodes' files then: squall replay {run} --at {at}us"),
+            false => format!(
+                "a command on the node then: squall replay {run} --node {node} --at {at}us --exec 'ls -l'"
+            ),
+        });
     }
+}
+
+/// Prints the story as the command's result.
+fn tell(story: &Story, folder: &Path) -> anyhow::Result<()> {
+    print(&(story.text() + "\n"))?;
+    print_paths(story, folder);
     if squall_campaign::run::simulation::nearby(folder).is_none() {
         let found = squall_cluster::shell_word(&folder.to_string_lossy());
         note(&format!(
             "before you change the code, so that a fix can be verified: squall replay {found} --nearby 200"
         ));
     }
+    Ok(())
 }

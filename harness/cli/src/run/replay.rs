@@ -87,7 +87,12 @@ pub(crate) fn replay_with(
     options.same_faults = flags.get_flag("same-faults");
     options.gdb = flags.get_flag("gdb");
     options.variables = flags.get_many("env").into_iter().flatten().cloned().collect();
-    if let Some(number) = flags.get_one("stop-at-step") {
+    if options.gdb && args.format == Format::Json {
+        return Err(Refused::new(
+            "--gdb writes to standard output, so it excludes --format json; leave one out",
+        )
+        .into());
+    } else if let Some(number) = flags.get_one("stop-at-step") {
         let (smallest, node, at) = step_of(&args.run, *number)?;
         (options.node, options.stop_at) = (Some(node), Some(StopAt::Time(at)));
         return run(registry, &ReplayArgs { run: smallest, ..args.clone() }, options);

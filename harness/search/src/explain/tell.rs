@@ -156,6 +156,11 @@ pub(super) fn steps(
     );
     for Step { fields, .. } in &mut steps {
         fields.source = fields.locations.iter().filter_map(|it| code.excerpt(it)).take(3).collect();
+        // A callback and the call that it is passed to have the same lines around them.
+        fields.source.dedup_by(|outer, inner| {
+            outer.location.file == inner.location.file
+                && inner.lines.iter().any(|it| Some(it.0) == outer.location.line)
+        });
     }
     steps
 }

@@ -3,16 +3,19 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use squall_checkers::Check as _;
 use squall_checkers::run::{Invariants, LogScan};
+use squall_checkers::{Check as _, Valid};
 use squall_engine::inside::ERASED;
 use squall_facts::notes::{NodeState, Panic, TestTraffic, Tolerated};
 use squall_history::{FaultPhase, History};
+use squall_reports::{RunOutcome, RunResult};
 
 use super::properties::Violated;
 use crate::run::logs::{entries, files, template};
 use crate::run::stored::{Stored, history};
 
+/// The check of whether a run has tested enough.
+const VACUITY: &str = "vacuity";
 /// How far below a node's folders logs are looked for.
 const FOLDERS_DEEP: usize = 3;
 
@@ -29,6 +32,9 @@ pub(super) struct Sight {
     /// The programs that crashed without making it invalid, with their signals.
     crashes: BTreeSet<(String, i32)>,
     had_traffic: bool,
+    /// Whether a run may have too few operations to count as a test, as a smallest one has.
+    may_be_short: bool,
+    successes: u64,
     nodes: Vec<String>,
     injections: BTreeSet<(String, Vec<String>)>,
 }
@@ -92,10 +98,26 @@ impl Sight {
             lines,
             sources: if has_failed(Invariants::default().name()) { sources(failed) } else { BTreeSet::new() },
             crashes: crashes(failed),
+            may_be_short: stored.result.checks.get(VACUITY).is_none_or(|it| it.valid != Valid::Yes),
+            successes: stored.result.operations.ok,
             had_traffic: has_traffic(failed),
             nodes: nodes(failed),
             injections: injections(failed),
         }
+    }
+
+    /// The same for runs whose faults differ, and may leave little time for operations.
+    pub fn for_other_faults(self) -> Sight {
+        Sight { may_be_short: true, ..self }
+    }
+
+    /// Whether a run lacks a verdict only because it tests little, and yet tests about as much as the failed one.
+    pub fn is_enough(&self, result: &RunResult) -> bool {
+        self.may_be_short
+            && result.outcome == RunOutcome::Unknown
+            && result.liveness.recovered == Some(true)
+            && result.checks.iter().all(|(name, it)| (name == VACUITY) != (it.valid == Valid::Yes))
+            && 2 * result.operations.ok >= self.successes
     }
 
     /// Why the run in `dir` may lack the failure although the bug is still there.

@@ -59,15 +59,30 @@ pub(super) struct Tried {
     pub plan: RunPlan,
     pub ending: Ending,
     pub has_hung: bool,
+    /// Whether a kind of fault that must have an effect had none.
+    pub is_unharmed: bool,
     /// Why it may lack the anomaly although the bug is still there.
     pub doubt: Option<String>,
 }
 
 impl Tried {
-    fn of(at: u64, trial: Trial, blindness: Option<String>) -> Tried {
-        let ending = Ending::of(&trial);
+    fn of(at: u64, trial: Trial, blindness: Option<String>, sight: &Sight, optional: &[String]) -> Tried {
+        let required = Vec::from_iter(trial.plan.kinds().into_iter().filter(|it| !optional.contains(it)));
+        let is_proven = |kind: &String| {
+            trial.result.faults.iter().any(|it| it.kind == *kind && it.effective == Some(true))
+        };
+        let is_unharmed = !required.iter().all(is_proven) && trial.result.outcome != RunOutcome::Error;
+        let is_enough = trial.failure.is_none() && !is_unharmed && sight.is_enough(&trial.result);
+        let ending = if is_enough { Ending::Passed } else { Ending::of(&trial) };
         let has_hung = trial.has_hung && ending == Ending::Undecided;
-        Tried { at, ending, has_hung, doubt: doubt(&trial.result, ending, blindness), plan: trial.plan }
+        Tried {
+            at,
+            ending,
+            has_hung,
+            is_unharmed,
+            doubt: doubt(&trial.result, ending, blindness),
+            plan: trial.plan,
+        }
     }
 
     pub fn count_in(&self, rate: &mut Rate) {
@@ -91,6 +106,9 @@ pub(super) struct Brancher<'a> {
     pub lab: Lab<'a>,
     plan: RunPlan,
     sight: Sight,
+    /// The kinds of fault that need no proven effect in any run, and those that need none in branches.
+    unproven: Vec<String>,
+    optional: Vec<String>,
     origin: u64,
     /// The number of branches that were started.
     started: u64,
@@ -123,7 +141,15 @@ impl<'a> Brancher<'a> {
             sight: Sight::of(stored, history),
             origin: origin(history),
             started: 0,
+            unproven: stored.unproven_faults(),
+            optional: stored.unproven_faults(),
         })
+    }
+
+    /// Lets branches count although these kinds of fault have no effect in them.
+    pub fn excuse(&mut self, kinds: Vec<String>) {
+        self.optional.extend(kinds);
+        self.lab.runner.required_faults = RequiredFaults::AllBut(self.optional.clone());
     }
 
     /// Runs a branch at each of `times` until `enough` returns true for one, or the budget is spent.
@@ -139,18 +165,23 @@ impl<'a> Brancher<'a> {
             (at, branch(&self.plan, &self.plan, since_start, self.started))
         });
         let sight = self.sight.clone();
-        let count = |at, trial, blindness| enough(Tried::of(at, trial, blindness));
+        let count =
+            |at, trial, blindness| enough(Tried::of(at, trial, blindness, &self.sight, &self.optional));
         self.lab.stream(plans, Plans::Same, move |dir| sight.doubt(dir), count).await
     }
 
     /// Runs other plans than the stored one. [`Tried::at`] is a plan's index, and the results are in that order.
-    pub async fn others(&mut self, plans: impl IntoIterator<Item = RunPlan>) -> anyhow::Result<Vec<Tried>> {
-        let mut all = Vec::new();
-        let count = |nth, trial, ()| {
-            all.push(Tried::of(nth, trial, None));
+    pub async fn others(
+        &mut self,
+        plans: impl IntoIterator<Item = RunPlan>,
+        sight: &Sight,
+    ) -> anyhow::Result<Vec<Tried>> {
+        let (mut all, own) = (Vec::new(), sight.clone());
+        let count = |nth, trial, blindness| {
+            all.push(Tried::of(nth, trial, blindness, sight, &self.unproven));
             false
         };
-        self.lab.stream((0..).zip(plans), Plans::Different, |_| (), count).await?;
+        self.lab.stream((0..).zip(plans), Plans::Different, move |dir| own.doubt(dir), count).await?;
         all.sort_by_key(|it| it.at);
         Ok(all)
     }

@@ -22,6 +22,8 @@ const TIME: Duration = Duration::from_secs(300);
 /// The same if they cannot show that the failure is gone, but only that it is not.
 const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
 
+const SAME_FAULTS: &str = "if the system need not survive such a run, add --same-faults";
+
 impl Replay<'_> {
     /// Says whether the stored failure is still there, searching nearby if the replay did not show it.
     pub(super) async fn conclude(&mut self) -> anyhow::Result<()> {
@@ -71,8 +73,12 @@ impl Replay<'_> {
         let Some(nearby) = study(self.registry, &run, &self.runs.dir, &budget, self.stop).await? else {
             return Ok("still fails".to_owned());
         };
-        if unchanged && self.lists_as_stored {
-            keep_nearby(&self.stored.dir, &nearby)?;
+        // The store's `latest` now names the replay.
+        if unchanged {
+            keep_nearby(
+                &if self.lists_as_stored { self.stored.dir.clone() } else { self.runs.latest() },
+                &nearby,
+            )?;
         }
         let mut lines = vec!["still fails".to_owned()];
         for rate in &nearby.rates {
@@ -106,6 +112,10 @@ impl Replay<'_> {
         self.observer.replay_note("one run without the anomaly proves no fix; searching nearby runs");
         let mut brancher =
             Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop)?;
+        if !self.options.same_faults {
+            // The harsher runs let these fire at any call.
+            brancher.excuse(super::variants::aimed_kinds(&self.stored.plan));
+        }
         if search.branches_late() {
             brancher.check_snapshots(self.summary.runs.last().and_then(|run| run.hash.as_ref())).await?;
         }
@@ -125,11 +135,13 @@ impl Replay<'_> {
             let command = self.keep(plan).await?;
             let text = format!(
                 "still fails: no nearby run does, but one with {how} has the same anomaly\n\
-                 if the system need not survive that, add --same-faults\nto reproduce: {command}"
+                 {SAME_FAULTS}\nto reproduce: {command}"
             );
             return Ok((Conclusion::StillFails, text));
         }
-        search.other = search.other.take().or(harsher.other);
+        let (how, plan) = harsher.other.filter(|_| search.other.is_none()).unzip();
+        let how = how.map(|how| format!(", with {how}\n{SAME_FAULTS}")).unwrap_or_default();
+        search.other = search.other.take().or(plan);
         let other = match &search.other {
             _ if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Fail) => {
                 Some(command(&self.runs.latest()))
@@ -152,13 +164,13 @@ impl Replay<'_> {
             evidence += &format!("; {} with harsher faults pass too", harsher.passed);
         }
         let hidden = search.doubt.as_ref().filter(|_| search.may_be_hidden());
-        let hidden =
-            hidden.or(harsher.doubts.first().filter(|_| harsher.doubts.len() as u32 > harsher.passed));
-        if let Some(first) = harsher.doubts.first().filter(|_| hidden.is_none()) {
-            evidence += &format!(" ({} had no verdict: {})", harsher.doubts.len(), shorten(first, 200));
+
+        if harsher.void > 0 {
+            evidence += &format!(" ({} more had no effect)", harsher.void);
         }
         let hidden = hidden
             .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
+        let hidden = hidden.or(harsher.doubt.map(|why| format!("{}\n{SAME_FAULTS}", shorten(&why, 300))));
         let warnings = self.summary.runs.iter().flat_map(|run| &run.warnings);
         let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
         let untested = new.find_map(|it| Warning::read(it).untested());
@@ -198,7 +210,7 @@ impl Replay<'_> {
             (Some(command), doubt) => {
                 let state = if doubt.is_some() { "may still be there" } else { "is gone" };
                 let text = format!(
-                    "fails differently: {command} shows another anomaly\nthe stored one {state}: {evidence}"
+                    "fails differently: {command} shows another anomaly{how}\nthe stored one {state}: {evidence}"
                 );
                 (Conclusion::FailsDifferently, text)
             }

@@ -14,6 +14,8 @@ use super::branches::{Brancher, Ending, Tried};
 const CHANCE: f64 = 0.001;
 /// With so many expected failures, a bug that has only become ten times rarer shows with a probability of 95 %.
 const ENOUGH: f64 = 30.0;
+/// If so many runs all lack a verdict, further ones will too.
+const HOPELESS: u32 = 20;
 /// The share of nearby runs that may be undecided, in addition to twice the share with the faulty program.
 const UNDECIDED_SHARE: f64 = 0.02;
 
@@ -99,6 +101,7 @@ impl Search {
                 Ending::Passed | Ending::Undecided => {}
             }
             self.same.is_some()
+                || self.undecided() >= HOPELESS && self.undecided() == self.totals()[1].1
                 || self.has_hung
                 || may_stop && self.expected_failures() >= ENOUGH && self.shows_gone()
         };

@@ -86,6 +86,7 @@ fn methods_variables_paths_and_prose_stay() {
             "a.yaml",
             "# second pass: replication is checked\nsecrets:\n  - db_password\nauth:\n  image: web2go",
         ),
+        ("a.py", "dsn = f\"password={conf['password']}\""),
         ("users.txt", "alice:ready"),
         ("a.py", "token = login('customer1')"),
         ("a.py", "key = hashlib.new('sha512_256')"),

@@ -8,10 +8,12 @@ use super::{BUILT, CC, POWER_LOSS, PYTHON, decisive, failed, line_of, source, st
 use crate::explained::{LOAD, command, project};
 use crate::support::squall;
 
-pub fn tests() -> [Test; 4] {
+pub fn tests() -> [Test; 6] {
     [
         Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix),
         Test::new("a_default_delay_grows_before_a_fix_counts", a_default_delay_grows),
+        Test::new("a_fix_may_remove_the_call_of_a_failpoint", a_fix_may_remove_the_call),
+        Test::new("one_harsher_run_without_a_verdict_rules_out_a_fix", one_doubt_is_enough),
         Test::new("a_log_level_keeps_the_failure", a_log_level_keeps_the_failure),
         Test::new("one_command_opens_gdb_at_a_step", gdb_opens_at_a_step).needs_program("gdb", "gdb"),
     ]
@@ -77,4 +79,39 @@ fn gdb_opens_at_a_step() {
         shown.contains(&format!("at server.c:{}", line_of(&text, "inner"))) && output.status.success(),
         "{output:?}"
     );
+}
+
+/// Measures the failure of the server that stores with the first statement, and replays it with each of the others.
+fn verify(schedule: &str, faulty: &str, changes: &[(&str, i32, &str)]) {
+    let server = |store: &str| {
+        source("server.py")
+            .replace("file.write(data)", store)
+            .replace("file.read()", "open('numbers', 'rb').read()")
+    };
+    let project = failed(
+        &format!("{LOAD}time_limit: 2s\nschedule: {schedule}\n"),
+        ("server.py", &server(faulty)),
+        "true",
+        PYTHON,
+    );
+    for (store, code, words) in [(faulty, 1, "8 of 8")].iter().chain(changes) {
+        std::fs::write(project.path().join("server.py"), server(store)).expect("a file");
+        let said = command(project.path(), *code, &["replay", "--store", "other", "--nearby", "8"]).json["explanation"].to_string();
+        assert!(said.contains(words), "{said}");
+    }
+}
+
+fn a_fix_may_remove_the_call() {
+    let rewrite = "all = open('numbers', 'rb').read() + data; open('numbers', 'wb', 0).write(all)";
+    let recreate = rewrite.replace("; ", "; import os; os.remove('numbers'); ").replace("'wb'", "'ab'");
+    verify(
+        "{at: 1s, for: 1s, fault: {failpoint-kill: {after: truncate numbers, times: 1}}}",
+        rewrite,
+        &[(&recreate, 1, "failpoints at any call"), ("file.write(data)", 0, "is gone")],
+    );
+}
+
+fn one_doubt_is_enough() {
+    let raised = ("file.tell() < 900 and file.write(data)", 2, "fails even without faults");
+    verify("{at: 1s, for: 100ms, fault: pause}", "file.tell() < 20 and file.write(data)", &[raised]);
 }

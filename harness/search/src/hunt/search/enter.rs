@@ -75,7 +75,11 @@ impl Search<'_> {
         let (Record { report, state, .. }, Attempt { pick, run, observed, kept, .. }) =
             (&mut self.record, attempt);
         if line.outcome != RunOutcome::Error {
-            report.targets.insert(format!("{} {}", run.target, run.target_version).trim().to_owned());
+            report.targets.insert(
+                format!("{} {}", run.target, run.target_version.trim_start_matches("unknown"))
+                    .trim()
+                    .to_owned(),
+            );
         }
         if pick.is_fresh() {
             state.seeds.insert(pick.recipe.seed);

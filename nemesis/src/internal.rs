@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value as Json};
 
-pub use crate::intensify::{hit_all, intensify, persist, widen};
+pub use crate::intensify::{LASTING, fails_only_once, hit_all, intensify, persist, widen};
 pub use crate::own::own_fault;
 use crate::partition::{SHAPE, SIZE, Shape};
 pub use crate::sabotage::loss::FLUSHES;

@@ -5,7 +5,7 @@ use squall_facts::activity::Verb;
 use squall_facts::story::{Call, Remark};
 
 use crate::story::Story;
-use crate::text::{at, counted, cut, inert};
+use crate::text::{at, counted, inert, shorten};
 
 /// In pixels: the room for the times, the distance of two parties and of two arrows, and the width of a character.
 const LEFT: usize = 150;
@@ -70,7 +70,7 @@ pub(super) fn diagram(story: &Story) -> Markup {
                 @let label = if call.text.is_empty() { counted(call.amount, "byte") } else { inert(&call.text) };
                 text.time x="0" y=(y) { (at(call.at_nanos)) ", step " (step) }
                 path.unread[call.remark == Some(Remark::NeverRead)] d=(format!("M{from} {y}H{to}M{barb} {}L{to} {y}L{barb} {}", y - 4, y + 4)) {}
-                text x=(from.midpoint(to)) y=(y - 6) { title { (label) } (cut(&label, from.abs_diff(to) / CHARACTER)) }
+                text x=(from.midpoint(to)) y=(y - 6) { title { (label) } (shorten(&label, from.abs_diff(to) / CHARACTER)) }
             }
         } }
     } }

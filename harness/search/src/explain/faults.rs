@@ -75,6 +75,10 @@ impl Teller<'_> {
             for (number, (hit, _)) in hits.iter().rev().filter(|(hit, _)| hit.time <= until).enumerate() {
                 let was_leader =
                     leader_at(&reigns(history), hit.time).is_some_and(|it| it.node == hit.node.as_deref());
+                // An error strikes at once, and the engine notes it later.
+                let fired = FailpointHit::read(&hit.data)
+                    .fired_nanos
+                    .filter(|_| window.begin.kind == "failpoint-error");
                 let event = Event::Hit {
                     description: hit.text.clone(),
                     was_leader,
@@ -82,7 +86,7 @@ impl Teller<'_> {
                 };
                 self.add(
                     if number < 2 { rank } else { rank.max(Rank::Earlier) },
-                    hit.time,
+                    fired.unwrap_or(hit.time),
                     hit.node.clone(),
                     &event,
                 );

@@ -148,6 +148,9 @@ impl<'a> Brancher<'a> {
 
     /// Lets branches count although these kinds of fault have no effect in them.
     pub fn excuse(&mut self, kinds: Vec<String>) {
+        if !kinds.is_empty() {
+            self.sight = self.sight.clone().for_other_faults();
+        }
         self.optional.extend(kinds);
         self.lab.runner.required_faults = RequiredFaults::AllBut(self.optional.clone());
     }

@@ -131,6 +131,10 @@ impl Replay<'_> {
             self.observer.replay_note("no nearby run has the anomaly; trying harsher faults");
             harsher = stronger::search(&mut brancher, &self.stored).await?;
         }
+        // No run can be stored any more, and a failure may lack its run without faults.
+        if self.runs.is_interrupted() {
+            (harsher.same, harsher.other, search.other) = (None, None, None);
+        }
         if let Some((how, plan)) = &harsher.same {
             let command = self.keep(plan).await?;
             let text = format!(

@@ -5,7 +5,7 @@ use squall_campaign::run::simulation::story;
 
 use super::blind::Sight;
 use super::branches::{Brancher, Ending};
-use super::variants::variants;
+use super::variants::{unrepeatable, variants};
 use crate::experiment::with_only;
 use crate::reduce::candidates::works;
 use crate::run::stored::{Stored, has_roles};
@@ -36,7 +36,7 @@ pub(super) async fn search(brancher: &mut Brancher<'_>, stored: &Stored) -> anyh
     let source = smallest.as_ref().unwrap_or(stored);
     let sight = Sight::of(source, &source.history()?).for_other_faults();
     let (all, invalid): (Vec<_>, Vec<_>) =
-        variants(source, registry)?.into_iter().partition(|(_, it)| works(it, registry));
+        variants(source, &stored.plan, registry)?.into_iter().partition(|(_, it)| works(it, registry));
     found.void = invalid.len() as u32;
     brancher.lab.allow_until(None);
     for batch in all.chunks(brancher.lab.parallel) {
@@ -61,7 +61,11 @@ pub(super) async fn search(brancher: &mut Brancher<'_>, stored: &Stored) -> anyh
             }
         }
     }
-    if found.void > found.passed {
+    if let Some(call) = unrepeatable(source)? {
+        found.doubt.get_or_insert(format!(
+            "squall cannot fail `{call}` twice in a row, so a single retry would pass too"
+        ));
+    } else if found.void > found.passed && !source.result.faults.is_empty() {
         found
             .doubt
             .get_or_insert_with(|| "most harsher faults cannot be injected, or have no effect".to_owned());

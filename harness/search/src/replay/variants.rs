@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Map, Value as Json, json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
-use squall_nemesis::internal::{hit_all, intensify, persist, widen};
+use squall_nemesis::internal::{LASTING, fails_only_once, hit_all, intensify, persist, widen};
 
 use crate::reduce::candidates::works;
 use crate::reduce::finer::unbranched;
@@ -16,7 +16,7 @@ use crate::run::stored::Stored;
 use crate::run::times::time_of;
 
 /// How many times as long and strong the faults are, and by how many milliseconds they come later.
-const STRETCHES: [(u32, u64); 13] = [
+const STRETCHES: [(u32, u64); 12] = [
     (1, 11),
     (1, 170),
     (2, 0),
@@ -28,7 +28,6 @@ const STRETCHES: [(u32, u64); 13] = [
     (10, 37),
     (1, 9_013),
     (30, 0),
-    (MOST, 37),
     (1, 60_029),
 ];
 /// A factor that gives any fault the most growth.
@@ -53,6 +52,17 @@ pub(super) fn aimed_kinds(plan: &RunPlan) -> Vec<String> {
         .collect()
 }
 
+/// A call whose single errors the run has, and that no variant can fail twice in a row.
+pub(super) fn unrepeatable(source: &Stored) -> anyhow::Result<Option<String>> {
+    let of_step = |step: &StepPlan| {
+        step.faults
+            .iter()
+            .find_map(|it| fails_only_once(&it.name, &it.options, &step.plan))
+            .map(str::to_owned)
+    };
+    Ok(source.steps(false)?.iter().find_map(of_step))
+}
+
 /// The plan with a change of each fault. `None` if that applies to none.
 fn changed(plan: &RunPlan, change: impl Fn(&mut Choice, &mut Map<String, Json>)) -> Option<RunPlan> {
     let mut other = plan.clone();
@@ -74,8 +84,12 @@ fn suspects(source: &Stored, plan: &RunPlan) -> anyhow::Result<Vec<usize>> {
     Ok(first.into_iter().chain(more).take(ALONE.max(kinds.len())).collect())
 }
 
-/// Each with how it differs; the mildest come first.
-pub(super) fn variants(source: &Stored, registry: &Registry) -> anyhow::Result<Vec<(String, RunPlan)>> {
+/// Each with how it differs; the mildest come first. `found` has the load from before any shrinking.
+pub(super) fn variants(
+    source: &Stored,
+    found: &RunPlan,
+    registry: &Registry,
+) -> anyhow::Result<Vec<(String, RunPlan)>> {
     let mut plan = RunPlan {
         expect: Default::default(),
         ..with_schedule(&unbranched(&source.plan), source.steps(false)?)
@@ -83,32 +97,52 @@ pub(super) fn variants(source: &Stored, registry: &Registry) -> anyhow::Result<V
     let mut options = plan.simulation();
     (options.only_operations, options.listings) = Default::default();
     plan.set_simulation(&options);
-    let mut all = Vec::new();
     let stretch = |plan: &RunPlan, (factor, shift)| {
         stretched(plan, registry, (factor, None), Duration::from_millis(shift))
     };
-    if let Some(lasting) = changed(&plan, |it, plan| persist(&mut it.name, &mut it.options, plan)) {
-        all.extend([1, 10].map(|factor| ("errors that last".to_owned(), stretch(&lasting, (factor, 0)).1)));
+    let (mut all, aimed) = (Vec::new(), aimed_kinds(&plan));
+    for lasting in LASTING
+        .iter()
+        .filter_map(|call| changed(&plan, |it, plan| persist(call, &mut it.name, &mut it.options, plan)))
+    {
+        all.extend(
+            [10, MOST].map(|factor| ("errors that last".to_owned(), stretch(&lasting, (factor, 0)).1)),
+        );
     }
     if let Some(mut wide) = changed(&plan, |it, plan| _ = widen(&mut it.options, plan)) {
-        let aimed = [(4, 0), (30, 37), (MOST, 0)].map(|it| stretch(&plan, it));
-        all.extend(aimed.into_iter().chain([repeated(&plan)]));
+        // Each hit draws the length of its stall, so the longest needs many.
+        let often = changed(&plan, |it, _| _ = it.options.as_object_mut().map(|it| it.remove("times")));
+        let often = often.as_ref().unwrap_or(&plan);
+        all.extend([
+            stretch(&plan, (4, 0)),
+            stretch(often, (30, 37)),
+            stretch(often, (MOST, 0)),
+            repeated(&plan),
+        ]);
         wide.schedule.iter_mut().for_each(|it| it.lasts = it.lasts.max(UNAIMED));
         wide.time_limit += UNAIMED;
         let again = |nth| RunPlan { seed: wide.seed.wrapping_add(nth), ..repeated(&wide).1 };
         all.extend((0..8).map(|nth| ("failpoints at any call".to_owned(), again(nth))));
-    } else if !plan.schedule.is_empty() {
-        all.extend(STRETCHES.map(|it| stretch(&plan, it)));
-        for (how, longer) in [4, 30, MOST].map(|factor| stretch(&plan, (factor, 0))) {
-            all.extend(
-                changed(&longer, |it, plan| hit_all(&mut it.options, plan))
-                    .map(|it| (how + " that spare nothing", it)),
-            );
-        }
-        all.push(repeated(&plan));
-        let alone = suspects(source, &plan)?.into_iter().filter(|_| plan.schedule.len() > 1);
-        all.extend(alone.map(|only| stretched(&plan, registry, (MOST, Some(only)), Duration::ZERO)));
+        plan = wide;
     }
+    let mut harshest = vec![plan.clone()];
+    let RunPlan { rate, workers, workload, .. } = found.clone();
+    harshest.extend(Some(RunPlan { rate, workers, workload, ..plan.clone() }).filter(|it| *it != plan));
+    if plan.kinds().iter().any(|it| !aimed.contains(it)) {
+        all.extend(STRETCHES.map(|it| stretch(&plan, it)));
+    }
+    for plan in harshest.iter().filter(|it| !it.schedule.is_empty()) {
+        let total = changed(plan, |it, plan| hit_all(&it.name, &mut it.options, plan));
+        for (how, total) in total.iter().flat_map(|it| [4, 30, MOST].map(|factor| stretch(it, (factor, 0)))) {
+            all.push((how + " that spare nothing", total));
+        }
+        all.extend([stretch(plan, (MOST, 37)), repeated(plan)]);
+        let alone = suspects(source, plan)?.into_iter().filter(|_| plan.schedule.len() > 1);
+        all.extend(alone.map(|only| {
+            stretched(total.as_ref().unwrap_or(plan), registry, (MOST, Some(only)), Duration::ZERO)
+        }));
+    }
+    let plan = harshest.pop().unwrap_or(plan);
     all.extend(plan.schedule.is_empty().then(|| {
         (
             "a longer main phase".to_owned(),

@@ -8,12 +8,13 @@ use super::{BUILT, CC, POWER_LOSS, PYTHON, decisive, failed, line_of, source, st
 use crate::explained::{LOAD, command, project};
 use crate::support::squall;
 
-pub fn tests() -> [Test; 6] {
+pub fn tests() -> [Test; 7] {
     [
         Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix),
         Test::new("a_default_delay_grows_before_a_fix_counts", a_default_delay_grows),
         Test::new("a_fix_may_remove_the_call_of_a_failpoint", a_fix_may_remove_the_call),
         Test::new("one_harsher_run_without_a_verdict_rules_out_a_fix", one_doubt_is_enough),
+        Test::new("a_few_retries_are_not_a_fix", retries_are_no_fix),
         Test::new("a_log_level_keeps_the_failure", a_log_level_keeps_the_failure),
         Test::new("one_command_opens_gdb_at_a_step", gdb_opens_at_a_step).needs_program("gdb", "gdb"),
     ]
@@ -112,6 +113,17 @@ fn a_fix_may_remove_the_call() {
 }
 
 fn one_doubt_is_enough() {
-    let raised = ("file.tell() < 900 and file.write(data)", 2, "fails even without faults");
-    verify("{at: 1s, for: 100ms, fault: pause}", "file.tell() < 20 and file.write(data)", &[raised]);
+    let raised = ("file.seek(0, 2) < 900 and file.write(data)", 2, "fails even without faults");
+    verify("{at: 1s, for: 400ms, fault: pause}", "file.seek(0, 2) < 20 and file.write(data)", &[raised]);
+}
+
+fn retries_are_no_fix() {
+    let tries = |count| {
+        format!(
+            "for _ in range({count}):\n        try: __import__('os').fsync(file); return file.write(data)\n        except OSError: pass"
+        )
+    };
+    let schedule =
+        "{at: 300ms, for: 1s, fault: {failpoint-error: {before: flush numbers, times: 1, bounded: false}}}";
+    verify(schedule, &tries(1), &[(&tries(3), 1, "errors that last")]);
 }

@@ -79,6 +79,13 @@ impl Trails {
         if let Trail::Operation(number) = self.trails[index] { Some(number) } else { None }
     }
 
+    /// Whether a node reads the reply to another request for this operation.
+    pub fn has_stray_reply(&self, op: &Op<'_>) -> bool {
+        self.along(Trail::Operation(op.index)).any(|it| {
+            self.action(it).verb == Verb::Receive && matches!(self.remark(it), Some(Remark::ReplyTo(_)))
+        })
+    }
+
     /// Whether its thread does no more work after this exception.
     pub fn is_fatal(&self, index: usize) -> bool {
         let last = self.action(index);

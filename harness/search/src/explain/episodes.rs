@@ -238,6 +238,8 @@ impl Teller<'_> {
         let mut told = episodes.of_operations(&all, ops);
         let own = told.clone();
         told.extend(episodes.others(&all, &told, self.trouble_begins()));
+        let overtaken = episodes.overtaken(&all, &own).filter(|it| !told.contains(it));
+        told.extend(overtaken);
         told.extend(episodes.reload(&all, &told));
         // If no operation shows the anomaly, the last answer before it may.
         let answers = |it: &&Episode| {
@@ -254,6 +256,10 @@ impl Teller<'_> {
         }));
         let decisive =
             told.iter().map(|it| episodes.key(it)).max().filter(|(weight, ..)| *weight > Weight::Work);
+        let decisive = overtaken
+            .filter(|_| decisive.is_none_or(|it| it.0 <= Weight::Symptom))
+            .map(|it| episodes.key(it))
+            .or(decisive);
         for episode in told {
             let key @ (weight, _, Reverse(index)) = episodes.key(episode);
             let (calls, first) = (self.calls(&episodes, episode), trails.action(episode[0]));

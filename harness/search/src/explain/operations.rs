@@ -274,14 +274,20 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
 impl Teller<'_> {
     pub(super) fn operations(&mut self, anomaly: &Anomaly) {
         let (history, mut ops) = (self.history, decisive(self.history, anomaly));
-        if ops.is_empty() && anomaly.signature.starts_with("properties/") {
-            // The message of a property may have values instead of operations.
+        if ops.len() < ALIKE && anomaly.signature.starts_with("properties/") {
+            // The message of a property may have values instead of operations, or besides.
+            let message = if ops.is_empty() {
+                &*anomaly.explanation
+            } else {
+                anomaly.explanation.lines().next().unwrap_or_default()
+            };
             let marks = marks(history);
             let mut named = Vec::from_iter(
-                words(&anomaly.explanation).filter(|it| it.len() >= MARK_MIN).filter_map(|it| marks.get(it)),
+                words(message).filter(|it| it.len() >= MARK_MIN).filter_map(|it| marks.get(it)),
             );
             named.dedup();
-            ops.extend(named.into_iter().take(ALIKE).map(|it| history.op(*it as usize)));
+            named.retain(|it| ops.iter().all(|op| op.index != **it));
+            ops.extend(named.into_iter().take(ALIKE - ops.len()).map(|it| history.op(*it as usize)));
         }
         ops.extend(writers(history, &ops));
         let numbers = numbers(&anomaly.explanation);
@@ -289,7 +295,11 @@ impl Teller<'_> {
             let node = node_of(history, op).map(str::to_owned);
             let error = history.meta(op.index as usize).and_then(|meta| meta.error.clone());
             let changes = writes(op) || accesses(op).is_empty();
-            let unawaited = node.as_ref().map(|node| self.not_awaited(op, node, changes)).unwrap_or_default();
+            let unawaited = node
+                .as_ref()
+                .filter(|_| !self.trails.is_some_and(|it| it.has_stray_reply(op)))
+                .map(|node| self.not_awaited(op, node, changes))
+                .unwrap_or_default();
             let wire = node.as_ref().filter(|_| number < QUOTED).and_then(|node| self.on_the_wire(op, node));
             let wire = wire.unwrap_or_default();
             let event = Event::Operation {

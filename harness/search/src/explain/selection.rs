@@ -8,12 +8,15 @@ use squall_facts::story::{Link, Remark};
 use squall_history::{Op, Value};
 
 use super::episodes::{CALLS, Episode, Episodes, Weight, changes_file};
-use super::trails::CLIENTS;
+use super::exchanges::gist;
+use super::trails::{CLIENTS, words};
 
 /// The most episodes of the anomaly's operations, of one of them, and of anything else.
 const OF_OPERATIONS: usize = 5;
 const OF_ONE: usize = 4;
 const OTHERS: usize = 3;
+/// A reply is slow if it takes so many nanoseconds.
+const SLOW: u64 = 80_000_000;
 
 impl Episodes<'_> {
     fn actions<'e>(&'e self, episode: &'e [usize]) -> impl Iterator<Item = &'e Action> {
@@ -33,7 +36,8 @@ impl Episodes<'_> {
             self.key(caller).1 && self.actions(caller).any(|it| it.socket == end && !it.text.is_empty())
         };
 
-        weight <= if has_line { Weight::Routine } else { Weight::Work }
+        let only_answers = self.actions(episode).all(|it| it.socket == first.socket);
+        (only_answers && weight <= Weight::Symptom || !has_line && weight <= Weight::Work)
             && end.is_some()
             && callers.iter().any(is_called)
     }
@@ -59,6 +63,35 @@ impl Episodes<'_> {
                 .then_some(Link::Thread(number)))
         };
         later.iter().filter(|it| episode[0] < it[0]).filter_map(with).max()
+    }
+
+    /// Work that waits for a slow reply, names an object of one of the anomaly's `own` episodes, and is overtaken by that.
+    pub fn overtaken<'e>(&self, all: &'e [Episode], own: &[&Episode]) -> Option<&'e Episode> {
+        let asks = |it: &Action| {
+            it.verb == Verb::Send && it.host != CLIENTS && it.socket.is_some_and(|it| !it.serves())
+        };
+        let objects = |episode: &[usize]| {
+            let texts = Vec::from_iter(self.actions(episode).filter(|it| asks(it)).map(|it| gist(&it.text)));
+            BTreeSet::from_iter(
+                texts.iter().flat_map(|it| words(it).skip(1)).filter(|it| it.len() > 1).map(str::to_owned),
+            )
+        };
+        let is_slow = |episode: &&Episode| {
+            let mut pairs = self.actions(episode).zip(self.actions(episode).skip(1));
+            pairs.any(|(request, reply)| {
+                asks(request)
+                    && reply.verb == Verb::Receive
+                    && reply.amount > 0
+                    && reply.at > request.at + SLOW
+            })
+        };
+        let shared = |slow: &Episode| {
+            let within = own
+                .iter()
+                .filter(|it| !is_slow(it) && (slow[0]..slow[slow.len() - 1]).contains(&it[it.len() - 1]));
+            within.map(|it| objects(it).intersection(&objects(slow)).count()).max().filter(|it| *it > 0)
+        };
+        all.iter().filter(is_slow).filter_map(|it| Some((shared(it)?, it))).max().map(|(_, it)| it)
     }
 
     /// The first time that a new process reads a file which the `told` episodes have written, unless that is among them.
@@ -110,6 +143,12 @@ impl Episodes<'_> {
                 *count += 1;
                 let overlaps =
                     first.start < op.end && op.start < first.end && self.key(episode).0 > Weight::Routine;
+                // Two operations with one answer have met somewhere.
+                let overlaps = overlaps
+                    || ops.len() == 2
+                        && first.output == op.output
+                        && first.input != op.input
+                        && !op.output.is_nil();
                 *count == 1
                     || *count == 2 && if first.index == op.index { host == *first_host } else { overlaps }
             });
@@ -137,6 +176,20 @@ impl Episodes<'_> {
         others.retain(|it| {
             self.trails.action(it[it.len() - 1]).at >= from || it.iter().any(|it| self.at_risk.contains(it))
         });
+        // A request that fails says so, but a timer's work can fail unnoticed.
+        let is_silent = |it: &&Episode| {
+            matches!(self.key(it), (Weight::Symptom, true, _))
+                && self.trails.operation(it[0]).is_none()
+                && self.trails.action(it[0]).verb == Verb::Send
+        };
+        if others.iter().any(is_silent) {
+            others.retain(|it| {
+                is_silent(it)
+                    || self.key(it).0 != Weight::Symptom
+                    || self.actions(it).any(|it| !it.file.is_empty())
+                    || self.link(it, told).is_some()
+            });
+        }
         // Before a crash, the troubles of other nodes are seldom its cause.
         if let Some(culprit) = others
             .iter()

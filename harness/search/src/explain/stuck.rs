@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use squall_checkers::run::windows;
 use squall_facts::activity::Verb;
 use squall_facts::story::{Event, Rank};
+use squall_reports::internal::StepKind;
 use squall_simulated::internal::Blocked;
 
 use super::tell::Teller;
@@ -30,6 +31,10 @@ impl Teller<'_> {
     /// Goroutines, and threads with a timeout, that wait where those of the twin do not, or sleep far longer.
     pub(super) fn stuck(&mut self) {
         let (witnessed, Some(twin), mut told) = (self.witnessed, self.twin, BTreeSet::new()) else { return };
+        // Those would only wait for the thread that is blocked for good.
+        if self.facts.iter().any(|(_, it)| it.kind == StepKind::Blocked && !it.fields.locations.is_empty()) {
+            return;
+        }
         let is_stuck = |it: &&Blocked| {
             let is_idle = |longest: &u64| {
                 *longest >= STUCK / 2

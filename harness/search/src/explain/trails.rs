@@ -76,7 +76,22 @@ impl Trails {
             };
             follower.add(index, trail.unwrap_or(Trail::Other(index)));
         }
-        Trails { trails: follower.trails, marks: follower.marks, senders, activity }
+        let Follower { trails, marks, .. } = follower;
+        // An event loop reads a reply outside the user's code, which awaits it where it has asked.
+        let mut asked = BTreeMap::new();
+        for (action, trail) in activity
+            .actions
+            .iter_mut()
+            .zip(&trails)
+            .filter(|(it, _)| it.socket.is_some_and(|it| !it.serves()))
+        {
+            if action.verb == Verb::Send {
+                asked.insert((action.socket, trail), action.stack);
+            } else if action.verb == Verb::Receive && activity.stacks[action.stack].is_empty() {
+                action.stack = asked.get(&(action.socket, trail)).copied().unwrap_or(action.stack);
+            }
+        }
+        Trails { trails, marks, senders, activity }
     }
 
     /// The indexes of a trail's actions.

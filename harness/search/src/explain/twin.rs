@@ -163,7 +163,9 @@ impl Teller<'_> {
                 .actions
                 .iter()
                 .any(|it| it.host == last.host && it.at > healed.max(last.at) + QUIET);
-            here.has_line(*it) && lives && later(*it, healed.max(last.at)) >= REGULAR
+            let is_own =
+                (0..here.trails.len()).any(|it| here.action(it).process == last.process && here.has_line(it));
+            is_own && lives && later(*it, healed.max(last.at)) >= REGULAR
         };
         // A server's writes stop because its requests do.
         let index = lasts
@@ -186,7 +188,10 @@ impl Teller<'_> {
             .filter(|it| (it.f, it.key, it.input, it.outcome) == (op.f, op.key, op.input, Outcome::Ok));
         let same = same.min_by_key(|it| it.start.abs_diff(op.start))?;
         let during = (0..here.trails.len()).filter(|it| (op.start..=op.end).contains(&here.action(*it).at));
-        let done = BTreeSet::from_iter(during.map(|it| episodes.kinds[it]));
+        // The same call from other lines is not missing.
+        let deed = |it: &Action| (it.host, it.verb, template(&it.file), template(&gist(&it.text)));
+        let (done, deeds): (BTreeSet<_>, BTreeSet<_>) =
+            during.map(|it| (episodes.kinds[it], deed(here.action(it)))).unzip();
         let own = Vec::from_iter(
             here.along(Trail::Operation(op.index)).filter(|it| episodes.weight(*it) > Weight::Nothing),
         );
@@ -197,6 +202,7 @@ impl Teller<'_> {
             let action = there.action(**it);
             is_work(action)
                 && !done.contains(&there.kind(**it))
+                && !deeds.contains(&deed(action))
                 && own.iter().any(|it| here.action(*it).host == action.host)
         };
         let host = there.action(*theirs.iter().find(is_missing)?).host;

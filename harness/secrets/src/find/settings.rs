@@ -134,7 +134,7 @@ fn members<'a>(before: &str, after: &'a str, extension: &str) -> Option<Vec<(Hin
         return None;
     };
     // In a formatted string, braces hold an expression, as in `password={settings['password']}`.
-    let is_scalar = matches!(entries[..], [only] if !(is_source(extension) && quoted(only.trim()).is_none()) && !only.contains(':') && !only.trim_start().starts_with('-'));
+    let is_scalar = matches!(entries[..], [only] if (!is_source(extension) || quoted(only.trim()).is_some()) && !only.contains(':') && !only.trim_start().starts_with('-'));
     let value = |entry: &'a str| {
         let entry = entry.trim().trim_start_matches("- ");
         let value =

@@ -179,6 +179,8 @@ impl<'a> Brancher<'a> {
         plans: impl IntoIterator<Item = RunPlan>,
         sight: &Sight,
     ) -> anyhow::Result<Vec<Tried>> {
+        // These can take far longer than the stored run, and must not be taken for hung.
+        self.lab.pace = Pace::default();
         let (mut all, own) = (Vec::new(), sight.clone());
         let count = |nth, trial, blindness| {
             all.push(Tried::of(nth, trial, blindness, sight, &self.unproven));

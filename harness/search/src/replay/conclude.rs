@@ -127,9 +127,9 @@ impl Replay<'_> {
             return Ok((Conclusion::StillFails, text));
         }
         let mut harsher = stronger::Harsher::default();
-        if search.shows_gone() && !self.options.same_faults {
-            self.observer.replay_note("no nearby run has the anomaly; trying harsher faults");
-            harsher = stronger::search(&mut brancher, &self.stored).await?;
+        let is_foreign = self.comparison.as_ref().is_some_and(|it| it.other_machine.is_some());
+        if search.shows_gone() && !is_foreign && !self.options.same_faults {
+            harsher = stronger::search(&mut brancher, &self.stored, self.observer).await?;
         }
         // No run can be stored any more, and a failure may lack its run without faults.
         if self.runs.is_interrupted() {
@@ -188,7 +188,7 @@ impl Replay<'_> {
             hidden.as_deref()
         } else if weakened.is_some() {
             weakened.as_deref()
-        } else if self.comparison.as_ref().is_some_and(|it| it.other_machine.is_some()) {
+        } else if is_foreign {
             Some(
                 "it was found on another kind of machine. Verify the fix there, or first measure the faulty program here with `--nearby 200`",
             )

@@ -2,10 +2,12 @@
 
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation::story;
+use squall_reports::text::seconds;
 
 use super::blind::Sight;
 use super::branches::{Brancher, Ending};
 use super::variants::{unrepeatable, variants};
+use crate::SearchObserver;
 use crate::experiment::with_only;
 use crate::reduce::candidates::works;
 use crate::run::stored::{Stored, has_roles};
@@ -25,7 +27,11 @@ pub(super) struct Harsher {
 }
 
 /// The variants are made from the smallest run if there is one, which has only the faults that matter.
-pub(super) async fn search(brancher: &mut Brancher<'_>, stored: &Stored) -> anyhow::Result<Harsher> {
+pub(super) async fn search(
+    brancher: &mut Brancher<'_>,
+    stored: &Stored,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<Harsher> {
     let (mut found, registry) = (Harsher::default(), brancher.lab.runner.registry);
     let mut smallest = story(&stored.dir).and_then(|it| Stored::read(&stored.dir.join(it.run)).ok());
     // A fix may have added a role.
@@ -38,6 +44,11 @@ pub(super) async fn search(brancher: &mut Brancher<'_>, stored: &Stored) -> anyh
     let (all, invalid): (Vec<_>, Vec<_>) =
         variants(source, &stored.plan, registry)?.into_iter().partition(|(_, it)| works(it, registry));
     found.void = invalid.len() as u32;
+    let length = seconds(all.iter().map(|(_, it)| it.time_limit.as_secs_f64()).sum());
+    observer.replay_note(&format!(
+        "no nearby run has the anomaly; trying harsher faults in {} runs, with {length} of virtual time",
+        all.len()
+    ));
     brancher.lab.allow_until(None);
     for batch in all.chunks(brancher.lab.parallel) {
         for tried in brancher.others(batch.iter().map(|(_, it)| it.clone()), &sight).await? {
@@ -48,7 +59,7 @@ pub(super) async fn search(brancher: &mut Brancher<'_>, stored: &Stored) -> anyh
                     .await?
                     .iter()
                     .any(|it| it.ending == tried.ending);
-            let length = squall_reports::text::seconds(tried.plan.time_limit.as_secs_f64());
+            let length = seconds(tried.plan.time_limit.as_secs_f64());
             match (tried.ending, tried.doubt) {
                 _ if needs_no_fault => drop(found.doubt.get_or_insert(format!(
                     "a run of {length} fails even without faults. Either a limit was only raised, or the test assumes a short run"

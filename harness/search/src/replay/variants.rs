@@ -149,7 +149,10 @@ pub(super) fn variants(
             RunPlan { time_limit: plan.time_limit + GROWTH_MAX, ..plan.clone() },
         )
     }));
-    if plan.schedule.iter().flat_map(|it| &it.faults).all(|it| it.name == "threads") {
+    // The nodes of Maelstrom have no such fault.
+    if plan.target.name != "maelstrom"
+        && plan.schedule.iter().flat_map(|it| &it.faults).all(|it| it.name == "threads")
+    {
         // A description may leave that fault out.
         all.extend((0..8).map(|nth| preempted(&plan, nth)).filter(|(_, it)| works(it, registry)));
     }

@@ -1,0 +1,62 @@
+# Runs a Go test binary, passes its output and its fate on, and notes when each test starts and ends.
+use strict;
+use Time::HiRes 'time';
+
+my $POLL_SECONDS = 0.02;
+my $READ_BYTES = 1 << 20;
+my $LINE_BYTES_MAX = 1 << 16;
+my $WNOHANG = 1;
+
+# Runners that the tests start must not report.
+my $path = delete $ENV{SQUALL_CASES};
+delete $ENV{PERL_BADLANG};
+my ($cases, $reader, $writer, $child);
+# A line is read some time after it was printed. So a start is dated to when the pipe was last known to be empty.
+my $empty_at = time;
+$child = fork if open($cases, '>>:raw', $path) && pipe($reader, $writer);
+if (!$child) {
+    if (defined $child) {
+        open STDERR, '>&', $writer if "@{[(stat STDOUT)[0, 1]]}" eq "@{[(stat STDERR)[0, 1]]}";
+        open STDOUT, '>&', $writer;
+    }
+    exec { $ARGV[0] } @ARGV or die "cannot run $ARGV[0]: $!\n";
+}
+close $writer;
+binmode $_ for $reader, \*STDOUT;
+$| = 1;
+my @signals = qw(HUP INT QUIT TERM);
+$SIG{$_} = sub { kill $_[0], $child } for @signals;
+
+sub mark {
+    my ($mark, $name, $time) = @_;
+    $name =~ s/(["\\\x00-\x1f])/sprintf '\\u%04x', ord $1/ge;
+    syswrite $cases, sprintf(qq({"mark":"%s","name":"%s","time":%.6f}\n), $mark, $name, $time);
+}
+
+my ($status, $rest);
+# A process that a test leaves behind may keep the pipe open, so the exit ends the loop too.
+until (defined $status) {
+    $status = $? if waitpid($child, $WNOHANG) > 0;
+    vec(my $ready = '', fileno $reader, 1) = 1;
+    my $before = time;
+    my $count = select $ready, undef, undef, defined $status ? 0 : $POLL_SECONDS;
+    $empty_at = $before + $POLL_SECONDS if $count == 0;
+    next if $count <= 0;
+    $before = time;
+    sysread($reader, my $chunk, $READ_BYTES) or last;
+    my @lines = split /\n/, $rest . $chunk, -1;
+    $rest = substr pop(@lines), -$LINE_BYTES_MAX;
+    for (@lines) {
+        mark('start', $1, $empty_at) if /=== RUN   ([^ ]+)$/;
+        mark('end', $1, time) if /--- (?:PASS|FAIL|SKIP): ([^ ]+) \(/;
+    }
+    $empty_at = $before;
+    print $chunk;
+}
+if (!defined $status) {
+    waitpid $child, 0;
+    $status = $?;
+}
+$SIG{$_} = 'DEFAULT' for @signals;
+kill $status & 127, $$ if $status & 127;
+exit($status & 127 ? 128 + ($status & 127) : $status >> 8);

@@ -1,0 +1,230 @@
+// Describes errors, and appends cases to squall's file. Takes what it needs of Node.js before tests can fake it.
+"use strict";
+
+const { closeSync, openSync, readFileSync, writeSync } = require("node:fs");
+const { relative } = require("node:path");
+const { inspect, stripVTControlCharacters = String } = require("node:util");
+
+const MESSAGE_CHARS_MAX = 4000;
+const OUTPUT_CHARS_MAX = 16000;
+const ERRORS_MAX = 16;
+const PATH = process.env.SQUALL_CASES ?? "";
+const FOLDER = process.cwd();
+const { stringify } = JSON;
+const milliseconds = Date.now;
+const now = () => milliseconds() / 1000;
+const STARTED = now();
+
+/** @typedef {{class: string, message: string, assertion: boolean}} Described */
+
+/** Runs a step of a reporter, whose failure must not reach the suite. @param {() => unknown} step */
+function quietly(step) {
+  try {
+    step();
+  } catch {}
+}
+
+/**
+ * Puts `around` in the place of a method, if there is one.
+ * @param {any} owner
+ * @param {string} method
+ * @param {(self: any, proceed: () => any, args: any[]) => any} around
+ */
+function wrap(owner, method, around) {
+  const original = owner[method];
+  if (typeof original !== "function") return;
+  owner[method] = function (/** @type {any[]} */ ...args) {
+    return around(this, original.bind(this, ...args), args);
+  };
+}
+
+/**
+ * Whether the major version of the package in a folder is in this range.
+ * @param {string} folder
+ * @param {number} oldest
+ * @param {number} newest
+ */
+function isKnown(folder, oldest, newest) {
+  const major = Number.parseInt(
+    JSON.parse(readFileSync(`${folder}/package.json`, "utf8")).version,
+    10,
+  );
+  return oldest <= major && major <= newest;
+}
+
+/** Keeps the runners that tests start from reporting. */
+function silenceChildren() {
+  delete process.env.SQUALL_CASES;
+}
+
+/** @param {string | undefined} file */
+const fileName = (file) =>
+  file ? relative(FOLDER, file.replace(/^file:\/\//, "")) : "";
+
+/** @type {Map<string, unknown[]>} */
+const namesakes = new Map();
+
+/**
+ * The name of a test, with a number if another had it first.
+ * @param {unknown} test
+ * @param {string[]} path
+ */
+function uniqueName(test, path) {
+  const name = path.filter(Boolean).join(" > ");
+  const tests = namesakes.get(name) ?? [];
+  namesakes.set(name, tests);
+  const number = tests.indexOf(test) + 1 || tests.push(test);
+  return number > 1 ? `${name} #${number}` : name;
+}
+
+/**
+ * An error with its causes and members, innermost first.
+ * @param {any} error
+ * @returns {Described[]}
+ */
+function describe(error, seen = new Set()) {
+  if (seen.has(error) || seen.size >= ERRORS_MAX) return [];
+  seen.add(error);
+  // Errors that come from a worker are plain objects, and some classes do not set `name`.
+  const names = [error?.constructor?.name, error?.name].filter(
+    (name) => name && typeof name === "string",
+  );
+  let message = error?.message ?? error;
+  if (typeof message !== "string") message = inspect(message);
+  message = stripVTControlCharacters(message).replace(
+    /\n(\s+at .*(:\d+\)?|<anonymous>\))|[ >]*\d* \|( .*)?)$/gm,
+    "",
+  );
+  if (error?.code && !message.includes(String(error.code)))
+    message = `${error.code}: ${message}`;
+  const inner = [
+    error?.cause,
+    ...(Array.isArray(error?.errors) ? error.errors : []),
+  ];
+  return [
+    ...inner
+      .filter((each) => each && typeof each !== "function")
+      .flatMap((each) => describe(each, seen)),
+    {
+      class:
+        names.find((name) => !["Object", "Error", "String"].includes(name)) ??
+        "Error",
+      message: message.slice(0, MESSAGE_CHARS_MAX),
+      assertion:
+        Boolean(error?.matcherResult) ||
+        names.some((name) =>
+          /^(Jest)?Assert(ion)?Error$|^JestExtendError$/.test(name),
+        ),
+    },
+  ];
+}
+
+/** Lines wait here while a test fakes the file system. @type {string[]} */
+const unwritten = [];
+
+function flush() {
+  quietly(() => {
+    const file = openSync(PATH, "a");
+    try {
+      for (; unwritten.length > 0; unwritten.shift())
+        writeSync(file, unwritten[0]);
+    } finally {
+      closeSync(file);
+    }
+  });
+}
+
+/** Writes the cases of one runner. Each ends when it is written. */
+class Reporter {
+  /** @param {string} runner */
+  constructor(runner) {
+    this.runner = runner;
+  }
+
+  /**
+   * @param {string} name
+   * @param {number} start
+   * @param {"passed" | "skipped" | "failed"} outcome
+   * @param {Described[]} errors
+   * @param {string} [output]
+   */
+  write(name, start, outcome, errors = [], output) {
+    // The clock rounds down.
+    const line = {
+      runner: this.runner,
+      name,
+      start,
+      end: now() + 0.001,
+      outcome,
+      errors,
+      output,
+    };
+    // Strict parsers refuse the escapes of lone surrogates.
+    const text = stringify(line, (_, value) =>
+      typeof value === "string"
+        ? value.replace(/\p{Surrogate}/gu, "\ufffd")
+        : value,
+    );
+    unwritten.push(`${text}\n`);
+    flush();
+    if (unwritten.length === 1) process.off("exit", flush).on("exit", flush);
+  }
+
+  /**
+   * @param {string} name
+   * @param {number} start
+   * @param {any} error
+   * @param {Described[]} [errors] replaces the error's description
+   */
+  fail(name, start, error, errors) {
+    /** @type {string | undefined} */
+    let output;
+    quietly(() => {
+      errors = errors ?? describe(error);
+      output = stripVTControlCharacters(error.stack).slice(0, OUTPUT_CHARS_MAX);
+    });
+    quietly(() => this.write(name, start, "failed", errors, output));
+  }
+
+  /**
+   * Reports the rejections of an asynchronous method under a name.
+   * @param {any} owner
+   * @param {string} method
+   * @param {string} name
+   * @param {(self: any) => boolean} applies
+   */
+  watch(owner, method, name, applies) {
+    wrap(owner, method, async (self, proceed) => {
+      const start = now();
+      try {
+        return await proceed();
+      } catch (error) {
+        if (applies(self)) this.fail(name, start, error);
+        throw error;
+      }
+    });
+  }
+}
+
+/**
+ * The name for one of several errors of a case.
+ * @param {string} name
+ * @param {number} index
+ */
+const numbered = (name, index) =>
+  index > 0 ? `${name} (error ${index + 1})` : name;
+
+module.exports = {
+  PATH,
+  Reporter,
+  STARTED,
+  describe,
+  fileName,
+  isKnown,
+  now,
+  numbered,
+  quietly,
+  silenceChildren,
+  uniqueName,
+  wrap,
+};

@@ -1,0 +1,57 @@
+import socket
+import subprocess
+import sys
+import unittest
+
+import freezegun
+
+
+def connect():
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        try:
+            socket.create_connection(closed.getsockname())
+        except OSError as error:
+            raise RuntimeError("no store") from error
+
+
+class Store(unittest.TestCase):
+    def test_passes(self):
+        pass
+
+    @unittest.skip("later")
+    def test_skips(self):
+        pass
+
+    def test_asserts(self):
+        assert len("a") == 2
+
+    def test_connects(self):
+        connect()
+
+    def test_clock(self):
+        frozen = freezegun.freeze_time("2001-01-01")
+        frozen.start()
+        self.addClassCleanup(frozen.stop)
+
+    def test_subtests(self):
+        for number in (1, 2):
+            with self.subTest(number=number):
+                self.assertEqual(number, 1)
+
+    def test_nests(self):
+        unittest.TestSuite([Store("test_asserts")]).run(unittest.TestResult())
+        subprocess.run(
+            [sys.executable, "-m", "unittest", "absent"],
+            capture_output=True,
+            check=False,
+        )
+
+
+class Broken(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        connect()
+
+    def test_fixture(self):
+        pass

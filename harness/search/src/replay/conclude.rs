@@ -129,7 +129,7 @@ impl Replay<'_> {
         let mut harsher = stronger::Harsher::default();
         let is_foreign = self.comparison.as_ref().is_some_and(|it| it.other_machine.is_some());
         if search.shows_gone() && !is_foreign && !self.options.same_faults {
-            harsher = stronger::search(&mut brancher, &self.stored, self.observer).await?;
+            harsher = stronger::search(&mut brancher, &self.stored, budget.time, self.observer).await?;
         }
         // No run can be stored any more, and a failure may lack its run without faults.
         if self.runs.is_interrupted() {

@@ -1,5 +1,7 @@
 //! Looks for a failure under harsher faults, before it is called gone.
 
+use std::time::Duration;
+
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation::story;
 use squall_reports::text::seconds;
@@ -8,7 +10,7 @@ use super::blind::Sight;
 use super::branches::{Brancher, Ending};
 use super::variants::{unrepeatable, variants};
 use crate::SearchObserver;
-use crate::experiment::with_only;
+use crate::experiment::{deadline, with_only};
 use crate::reduce::candidates::works;
 use crate::run::stored::{Stored, has_roles};
 
@@ -26,10 +28,11 @@ pub(super) struct Harsher {
     pub doubt: Option<String>,
 }
 
-/// The variants are made from the smallest run if there is one, which has only the faults that matter.
+/// The variants are made from the smallest run if there is one, which has only the faults that matter. None starts after `time`.
 pub(super) async fn search(
     brancher: &mut Brancher<'_>,
     stored: &Stored,
+    time: Duration,
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<Harsher> {
     let (mut found, registry) = (Harsher::default(), brancher.lab.runner.registry);
@@ -50,7 +53,15 @@ pub(super) async fn search(
         all.len()
     ));
     brancher.lab.allow_until(None);
-    for batch in all.chunks(brancher.lab.parallel) {
+    let (end, parallel) = (deadline(time), brancher.lab.parallel);
+    for (nth, batch) in all.chunks(parallel).enumerate() {
+        if std::time::Instant::now() >= end {
+            let (done, all) = (nth * parallel, all.len());
+            found.doubt.get_or_insert(format!(
+                "the time was up after {done} of {all} harsher runs; raise `--time-limit`"
+            ));
+            break;
+        }
         for tried in brancher.others(batch.iter().map(|(_, it)| it.clone()), &sight).await? {
             let how = batch[tried.at as usize].0.clone();
             let needs_no_fault = matches!(tried.ending, Ending::Same | Ending::Other)

@@ -117,18 +117,19 @@ pub(super) fn variants(
             stretch(&plan, (4, 0)),
             stretch(often, (30, 37)),
             stretch(often, (MOST, 0)),
-            repeated(&plan),
+            repeated(&plan, GROWTH_MAX),
         ]);
         wide.schedule.iter_mut().for_each(|it| it.lasts = it.lasts.max(UNAIMED));
         wide.time_limit += UNAIMED;
-        let again = |nth| RunPlan { seed: wide.seed.wrapping_add(nth), ..repeated(&wide).1 };
+        let again = |nth| RunPlan { seed: wide.seed.wrapping_add(nth), ..repeated(&wide, GROWTH_MAX / 4).1 };
         all.extend((0..8).map(|nth| ("failpoints at any call".to_owned(), again(nth))));
         plan = wide;
     }
     let mut harshest = vec![plan.clone()];
     let RunPlan { rate, workers, workload, .. } = found.clone();
     harshest.extend(Some(RunPlan { rate, workers, workload, ..plan.clone() }).filter(|it| *it != plan));
-    if plan.kinds().iter().any(|it| !aimed.contains(it)) {
+    let unproven = source.unproven_faults();
+    if plan.kinds().iter().any(|it| !aimed.contains(it) && !unproven.contains(it)) {
         all.extend(STRETCHES.map(|it| stretch(&plan, it)));
     }
     for plan in harshest.iter().filter(|it| !it.schedule.is_empty()) {
@@ -136,7 +137,7 @@ pub(super) fn variants(
         for (how, total) in total.iter().flat_map(|it| [4, 30, MOST].map(|factor| stretch(it, (factor, 0)))) {
             all.push((how + " that spare nothing", total));
         }
-        all.extend([stretch(plan, (MOST, 37)), repeated(plan)]);
+        all.extend([stretch(plan, (MOST, 37)), repeated(plan, GROWTH_MAX)]);
         let alone = suspects(source, plan)?.into_iter().filter(|_| plan.schedule.len() > 1);
         all.extend(alone.map(|only| {
             stretched(total.as_ref().unwrap_or(plan), registry, (MOST, Some(only)), Duration::ZERO)
@@ -199,11 +200,11 @@ fn stretched(
 }
 
 /// The faults again and again, for what leaks with each.
-fn repeated(plan: &RunPlan) -> (String, RunPlan) {
+fn repeated(plan: &RunPlan, growth: Duration) -> (String, RunPlan) {
     let spans = || plan.schedule.iter().map(|it| (it.at.unwrap_or_default(), it.lasts));
     let first = spans().map(|(at, _)| at).min().unwrap_or_default();
     let period = spans().map(|(at, lasts)| at + lasts - first).max().unwrap_or_default() + CALM;
-    let more = (GROWTH_MAX.div_duration_f64(period) as u32).clamp(1, REPEATS_MAX);
+    let more = (growth.div_duration_f64(period) as u32).clamp(1, REPEATS_MAX);
     let round = |nth| {
         plan.schedule.iter().map(move |it| StepPlan { at: it.at.map(|at| at + period * nth), ..it.clone() })
     };

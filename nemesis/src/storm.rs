@@ -212,6 +212,9 @@ impl Sky {
             {
                 delay = now().saturating_sub(self.from + injection.begin);
             }
+            if self.deployment.signals.faults_are_released().await {
+                delay = now().saturating_sub(self.from + injection.begin);
+            }
             let is_too_late = delay > 0 && now() + min.as_nanos() as u64 > until;
             if is_too_late || !self.until_free(until).await {
                 break;
@@ -249,6 +252,7 @@ impl Sky {
                 .wait(&self.deployment, now() + self.deployment.ready_limit.as_nanos() as u64)
                 .await;
         }
+        self.deployment.signals.faults_are_released().await;
         let plan = draw(&*fault, &mut seed.fault(u64::from(id)), &self.deployment);
         let end = now() + min.max(CHANCE_MIN).as_nanos() as u64;
         let origin = Origin::Faults((id - FIRST_CHANCE_ID) as usize);

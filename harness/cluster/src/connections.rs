@@ -96,6 +96,15 @@ pub trait Diversion: Send + Sync {
     async fn next(&self) -> io::Result<Halves>;
 }
 
+/// What the receiver of a directed link has got so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Received {
+    /// The bytes of applications, without headers.
+    pub bytes: u64,
+    /// Connections that were refused or reset, by the sender or by a fault.
+    pub resets: u64,
+}
+
 fn only_built_in<T>(what: &str) -> Result<T, Error> {
     Err(Error::Unavailable(format!("this network cannot {what}; use `local` or `simulated`")))
 }
@@ -131,6 +140,11 @@ pub trait Connections: Send + Sync {
     /// Instructs the name server.
     fn names(&self, _command: NameCommand) -> Result<NameReply, Error> {
         only_built_in("change names")
+    }
+
+    /// `None` if the network does not count that.
+    fn received(&self, _from: Endpoint, _to: Endpoint) -> Option<Received> {
+        None
     }
 
     /// How many connections `to` has accepted from `from`, for a network whose counters of bytes leave out headers.

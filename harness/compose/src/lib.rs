@@ -108,8 +108,15 @@ fn load_logged(path: &Path, options: &Options, log: &variables::Log) -> Result<P
     sharing::find(&mut services, &model, &selection, &mut findings);
     consistency::check(&services, &selection, &mut findings);
 
-    let (notes, warnings) = findings.finish()?;
     let (variables, files, unset) = log.finish();
+    let (notes, warnings) = findings.finish().map_err(|mut error| {
+        // An empty value is a common cause, and its problem does not name the variable.
+        error
+            .problems
+            .extend(unset.iter().map(|it| it.at.complain(format!("{}; that may be the cause", it.text))));
+        error.problems.sort_by_key(|it| it.at.as_ref().map(|at| (at.source.name.clone(), at.line)));
+        error
+    })?;
     Ok(Project {
         name,
         dir,

@@ -8,6 +8,7 @@ pub(crate) mod longlogs;
 pub(crate) mod monitor;
 pub(crate) mod notes;
 pub(crate) mod room;
+pub(crate) mod test_links;
 pub(crate) mod tolerated;
 pub(crate) mod traffic;
 pub(crate) mod twins;

@@ -243,10 +243,10 @@ impl Forwarder {
         self.sight(way, packet, |_| None);
         self.capture(way.from, packet, Some(comment));
         let answer = packet::reset_answer(packet).filter(|_| resets[1]);
-        for (port, reset) in
-            [(way.from, answer), (way.to, packet::reset_instead(packet).filter(|_| resets[0]))]
-        {
+        let instead = packet::reset_instead(packet).filter(|_| resets[0]);
+        for (link, port, reset) in [(way.back, way.from, answer), (way.link, way.to, instead)] {
             if let Some(reset) = reset {
+                self.table.lock()[link].received.resets += 1;
                 self.write(port, &mut framed(&reset), Some("reset injected by squall"));
             }
         }
@@ -303,6 +303,7 @@ impl Forwarder {
             Fate::Cut | Fate::Lost | Fate::Overflowed => {}
             Fate::Reset => {
                 if let Some(answer) = packet::reset_answer(packet) {
+                    self.table.lock()[way.back].received.resets += 1;
                     self.write(way.from, &mut framed(&answer), Some("reset injected by squall"));
                 }
             }
@@ -332,9 +333,15 @@ impl Forwarder {
 
     fn deliver(&mut self, link: usize, port: usize, frame: &mut [u8]) {
         let count = self.offload(frame).packets(&frame[HEADROOM..]);
+        let view = View::of(&frame[HEADROOM..]);
+        let bytes = view.map_or(0, |view| view.said()) as u64;
+        let is_reset =
+            view.and_then(|view| view.control()).is_some_and(|(flags, _)| flags & packet::RST != 0);
         let written = self.write(port, frame, None);
-        let counters = &mut self.table.lock()[link].counters;
+        let crate::links::Link { counters, received, .. } = &mut self.table.lock()[link];
         if written {
+            received.bytes += bytes;
+            received.resets += u64::from(is_reset);
             counters.delivered += count;
             counters.delivered_bytes += (frame.len() - HEADROOM) as u64;
         } else {

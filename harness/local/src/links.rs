@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use async_trait::async_trait;
-use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, ReplyRule};
+use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, Received, ReplyRule};
 use squall_cluster::network::{Directory, NameCommand, NameReply, NameServer};
 use squall_cluster::{ClientNet, Endpoint, Error, LinkCounters, LinkMessage, LinkPolicy, Links};
 
@@ -31,6 +31,7 @@ pub(crate) struct Link {
     pub clear: bool,
     /// What it has done.
     pub counters: LinkCounters,
+    pub received: Received,
     /// What its decisions depend on beside the policy.
     pub memory: Memory,
     /// TCP connections that were opened while older ones are silenced, by their ports.
@@ -115,6 +116,7 @@ impl Table {
             ports: Vec::new(),
             clear: true,
             counters: LinkCounters::default(),
+            received: Received::default(),
             memory: Memory::new(seed, number),
             opened: HashSet::new(),
             flows: Flows::default(),
@@ -254,6 +256,10 @@ impl Connections for LocalLinks {
     async fn divert(&self, spared: usize, net: Arc<dyn ClientNet>) -> Result<Box<dyn Diversion>, Error> {
         let listeners = Listeners::open(self.table.clone(), spared, net).await;
         Ok(Box::new(listeners.map_err(|e| Error::io("diverting connections", e))?))
+    }
+
+    fn received(&self, from: Endpoint, to: Endpoint) -> Option<Received> {
+        self.table.map.link(from, to).map(|link| self.table.lock()[link].received)
     }
 
     fn names(&self, command: NameCommand) -> Result<NameReply, Error> {

@@ -97,6 +97,12 @@ pub(crate) fn accepted(from: usize, to: usize) -> io::Result<u64> {
     unsafe { call(own::ACCEPTED, [from as u64, to as u64, 0, 0]) }
 }
 
+/// How many connections of a directed link's sender were refused or reset.
+pub(crate) fn broken(from: usize, to: usize) -> io::Result<u64> {
+    // SAFETY: nothing is read or written.
+    unsafe { call(own::BROKEN, [from as u64, to as u64, 0, 0]) }
+}
+
 /// Sends every process of a node a signal: how many there are.
 pub fn signal_node(node: usize, signal: i32) -> io::Result<usize> {
     // SAFETY: nothing is read or written.

@@ -15,8 +15,8 @@ use squall_cluster::container::Mount;
 
 use super::forms::{
     Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, NodeCount, Nodes, OneOrMore,
-    Options, Placement, Port, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator, SharedItems,
-    Signal, Text, Timeout, Vary, Volume, Word,
+    Options, Placement, Port, PortNumber, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator,
+    SharedItems, Signal, Text, Timeout, Vary, Volume, Word,
 };
 use super::keys::section;
 use super::state::{StateKeys, StateOf};
@@ -148,6 +148,8 @@ section! {
         pub env: BTreeMap<String, Template> => optional Map<Template>,
         /// Steps that run once on its first node when all its nodes are ready, such as a migration.
         pub jobs: Vec<StepOf> => optional OneOrMore<StepOf>,
+        /// Ports of its first node by name, each with the port of `localhost` on which tests and clients reach it.
+        pub publish: BTreeMap<String, u16> => optional Map<PortNumber>,
         /// Where its nodes show their term, role, indexes and digest.
         pub state: Vec<StateOf> => optional OneOrMore<StateKeys>,
     }

@@ -22,7 +22,7 @@ use crate::systems;
 use crate::yaml::{Complaint, Key, Node, Tree, text, whole};
 
 /// The keys of a role that has a `system`.
-const WITH_SYSTEM: [&str; 12] = [
+const WITH_SYSTEM: [&str; 13] = [
     "system",
     "options",
     "count",
@@ -35,6 +35,7 @@ const WITH_SYSTEM: [&str; 12] = [
     "tls",
     "client_tls",
     "faults",
+    "publish",
 ];
 /// The keys of a role that runs once, beside those of an image.
 const WITH_ONCE: [&str; 6] = ["once", "image", "command", "env", "depends_on", "restart"];
@@ -180,7 +181,18 @@ impl Written {
                 }
             }
         };
+        let ports = &base.definition.ports;
+        let published = of.publish.iter().map(|(name, port)| {
+            let unknown = || {
+                format!(
+                    "`publish` names the port `{name}`, which this role lacks; {}",
+                    hint(name, ports.keys().map(String::as_str))
+                )
+            };
+            Ok((*port, *ports.get(name).ok_or_else(unknown)?))
+        });
         let role = RoleDefinition {
+            published: published.collect::<Result<_, String>>()?,
             name: name.to_owned(),
             count: of.count.unwrap_or(1 + usize::from(keys.twins)),
             depends_on: of.depends_on,

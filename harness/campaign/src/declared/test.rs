@@ -95,6 +95,7 @@ pub(super) fn decode(
     }
     complete_crash_test(node, &mut test, whole, roles)?;
     let lists = [
+        ("setup", &mut test.setup),
         ("workload", &mut test.workload),
         ("eventually", &mut test.eventually),
         ("finally", &mut test.finally),
@@ -107,8 +108,13 @@ pub(super) fn decode(
         return Err(key.complain(
             "templates cannot be combined with `workload`, `eventually` or `finally`; remove one",
         ));
+    } else if let Some(setup) = node.child("setup").filter(|_| {
+        !whole.has_client()
+            && [&test.workload, &test.eventually, &test.finally].iter().all(|it| it.is_empty())
+    }) {
+        return Err(setup.complain("`setup` alone tests nothing; add `workload`, `eventually` or `finally`"));
     } else if whole.has_client() && (test.has_templates() || !test.workload.is_empty()) {
-        return Err(node.complain("beside a `client`, `test` can have only `eventually` and `finally` commands; remove one of the two workloads"));
+        return Err(node.complain("beside a `client`, `test` can have only `setup`, `eventually` and `finally` commands; remove one of the two workloads"));
     } else if let Some(spare) =
         node.child("spare").filter(|_| test.spare == Some(true) && (role.is_none() || roles.len() < 2))
     {

@@ -19,7 +19,7 @@ use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
 use squall_facts::Warning;
-use squall_facts::notes::{Fact, ProgramExit, Recovered, Warned};
+use squall_facts::notes::{Fact, ProgramExit, Recovered, TestTraffic, Warned};
 use squall_history::runlog::read_log_file;
 use squall_history::{History, Outcome, SCHEMA_VERSION};
 use squall_local::LocalProvider;
@@ -366,6 +366,10 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
     document
         .problems
         .extend(violated.into_iter().map(|anomaly| format!("without any fault, {}", anomaly.explanation)));
+
+    if document.workload != HEALTH && TestTraffic::all(history).any(|(_, it)| it.packets == Some(0)) {
+        document.warnings.push("the test sent nothing to any node, so its runs will be unknown".to_owned());
+    }
 
     let mut exits = 0;
     for note in &history.notes {

@@ -118,6 +118,10 @@ impl Layers {
         self.links.counters(from, to)
     }
 
+    pub(crate) fn policy(&self, from: Endpoint, to: Endpoint) -> LinkPolicy {
+        self.links.policy(from, to)
+    }
+
     pub(crate) async fn clear(&self) -> Result<(), Error> {
         let _turn = self.applying.lock().await;
         let all = std::mem::take(&mut *self.wanted.lock().unwrap_or_else(PoisonError::into_inner));

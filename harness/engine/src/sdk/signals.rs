@@ -22,6 +22,8 @@ pub struct Signals {
     active: watch::Sender<usize>,
     /// How long the test has only waited, in all.
     stalled: watch::Sender<Duration>,
+    /// Each receiver belongs to a test suite that is still starting.
+    starting: watch::Sender<()>,
 }
 
 /// Counts a fault as active until it is dropped.
@@ -45,6 +47,28 @@ impl Signals {
     #[doc(hidden)]
     pub fn stalled(&self) -> Duration {
         *self.stalled.borrow()
+    }
+
+    /// Keeps new random faults back until the result is dropped.
+    #[doc(hidden)]
+    pub fn hold_faults(&self) -> watch::Receiver<()> {
+        self.starting.subscribe()
+    }
+
+    /// Returns when nothing keeps them back, and whether it has waited.
+    #[doc(hidden)]
+    pub async fn faults_are_released(&self) -> bool {
+        let waits = !self.starting.is_closed();
+        if waits {
+            self.starting.closed().await;
+        }
+        waits
+    }
+
+    /// Whether a fault is beginning, active or ending.
+    #[doc(hidden)]
+    pub fn has_fault(&self) -> bool {
+        *self.active.borrow() > 0
     }
 
     /// The end of the quiet period, during one.

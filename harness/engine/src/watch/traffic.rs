@@ -15,8 +15,6 @@ pub(crate) struct Traffic {
     replies: u64,
     /// Grows with everything that a refused connection does not have.
     content: u64,
-    /// Grows with every reply that may have had data.
-    answers: u64,
 }
 
 /// The traffic so far. `None` if it cannot be counted.
@@ -38,7 +36,6 @@ pub(crate) fn count(deployment: &Deployment) -> Option<Traffic> {
                 None => (0, back.delivered_bytes.saturating_sub(refusal_bytes * back.delivered)),
             };
             traffic.content += requests + answers;
-            traffic.answers += answers;
         }
     }
     Some(traffic)
@@ -66,12 +63,6 @@ impl<'a> TrafficSince<'a> {
     pub fn is_only_refusals(&self) -> bool {
         count(self.deployment)
             .is_some_and(|now| now.replies > self.before.replies && now.content <= self.before.content)
-    }
-
-    /// Whether the test has sent something, and no data has come back.
-    pub fn is_unanswered(&self) -> bool {
-        count(self.deployment)
-            .is_some_and(|now| now.sent > self.before.sent && now.answers <= self.before.answers)
     }
 
     fn sent(&self) -> Option<u64> {

@@ -116,6 +116,9 @@ impl Kernel {
             own::ACCEPTED if a.max(b) <= address::UNBOUND as u64 => {
                 self.links.accepted(a as usize, b as usize) as i64
             }
+            own::BROKEN if a.max(b) <= address::UNBOUND as u64 => {
+                self.links.broken(a as usize, b as usize) as i64
+            }
             own::FORGET => self.forget_connections(
                 [a >> 32, a & 0xffff_ffff].map(|it| it as usize),
                 b as u16,

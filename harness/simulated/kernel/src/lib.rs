@@ -164,6 +164,9 @@ pub mod own {
     pub const KEEP_REPLIES: u64 = 0x5351_000a;
     /// Returns how many connections were established over a link: from, to.
     pub const ACCEPTED: u64 = 0x5351_000b;
+    /// How many connections of a directed link's sender were refused or reset: from and to.
+    #[doc(hidden)]
+    pub const BROKEN: u64 = 0x5351_0060;
     /// Forgets connections: from and to in 32 bits each, a port or 0, their least idle time, whether to reset. Returns how many.
     #[doc(hidden)]
     pub const FORGET: u64 = 0x5351_0030;

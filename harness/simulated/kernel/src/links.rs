@@ -51,6 +51,8 @@ struct LinkState {
     counters: Counters,
     /// Connections that the receiver has accepted.
     accepted: u64,
+    /// Connections of the sender that were refused or reset.
+    broken: u64,
     /// Since when it has this policy.
     since: u64,
     model: squall_link::Link,
@@ -119,6 +121,7 @@ impl Links {
             policy: Policy::CLEAR,
             counters,
             accepted: 0,
+            broken: 0,
             since: 0,
             model: squall_link::Link::IDLE,
         };
@@ -188,6 +191,17 @@ impl Links {
 
     pub(crate) fn accepted(&self, from: usize, to: usize) -> u64 {
         self.states[from][to].accepted
+    }
+
+    /// Counts a connection of a link's sender that was refused or reset.
+    pub(crate) fn count_broken(&mut self, link: Link) {
+        if let Some(Route { from, to, .. }) = link {
+            self.states[from][to].broken += 1;
+        }
+    }
+
+    pub(crate) fn broken(&self, from: usize, to: usize) -> u64 {
+        self.states[from][to].broken
     }
 
     /// Decides whether a delivered packet has a flipped bit.

@@ -145,7 +145,10 @@ impl Kernel {
                 self.attempt(file)
             }
             (NOTHING, _) => _ = self.fail_to_connect(file, errno::ETIMEDOUT),
-            (REFUSAL, _) | (_, None) => _ = self.fail_to_connect(file, errno::ECONNREFUSED),
+            (REFUSAL, _) | (_, None) => {
+                self.links.count_broken(self.link(file));
+                self.fail_to_connect(file, errno::ECONNREFUSED);
+            }
             (REFUSAL_IF_CLOSED, _) => self.await_timeout(file),
             // A listener with a full backlog does not answer.
             (_, Some(listener)) => match self.establish(file, listener, self.is_near(file)) {

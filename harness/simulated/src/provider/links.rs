@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
-use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, ReplyRule};
+use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, Received, ReplyRule};
 use squall_cluster::network::{NameCommand, NameReply};
 use squall_cluster::{ClientNet, Endpoint, Error, LinkCounters, LinkPolicy, Links};
 use squall_kernel::{Policy, address, own};
@@ -142,6 +142,11 @@ impl Connections for SimulatedLinks {
             Ok(Answer::Names(reply)) => Ok(reply),
             other => Err(Error::Broken(format!("the simulated name server has answered {other:?}"))),
         }
+    }
+
+    fn received(&self, from: Endpoint, to: Endpoint) -> Option<Received> {
+        let resets = within::broken(place(to), place(from)).ok()?;
+        Some(Received { bytes: self.counters(from, to).delivered_bytes, resets })
     }
 
     fn accepted(&self, from: Endpoint, to: Endpoint) -> Option<u64> {

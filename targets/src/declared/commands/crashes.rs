@@ -106,7 +106,10 @@ impl<'a> Crashes<'a> {
     /// Runs a command, and ends what it has left running.
     async fn run(&self, command: &TestCommand, node: usize) -> Result<Execution, Error> {
         let on = &self.executor.on;
-        let execution = self.executor.execute(0, command, Some(node), &on.stop, pending()).await?;
+        let execution = self
+            .executor
+            .execute(0, command, Some(node), &on.stop, pending(), &mut Default::default())
+            .await?;
         on.nodes[node].kill().await?;
         tokio::time::sleep(REST).await;
         execution.ok_or(Error::Interrupted)

@@ -12,9 +12,13 @@ use squall_engine::{Error, Stop};
 use tokio::sync::RwLock;
 
 use super::discover::{TEMPLATES, files_of_templates};
+use super::doubts::{Doubt, Doubts};
+use super::evidence::Disturbance;
 use super::execute::{Ended, Execution, Executor};
+use super::first;
 use super::judge::{AGAIN, EVENTUALLY, FINALLY, Judge};
 use super::ledger::Ledger;
+use super::pace::Pace;
 use super::plan::{self, Kind, TestCommand};
 use super::suite::Cause;
 use crate::declared::backlog::{Backlog, Prospect, TOO_EARLY, still_draining};
@@ -28,8 +32,8 @@ const ONLY_REFUSED: &str = "it exited with 0, but none of its connections carrie
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The pause between two tries of a check is a tenth of the time so far, within these bounds.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
-/// An execution that takes this much longer than without faults is only waiting from then on.
-const STALLED_AFTER: Duration = Duration::from_secs(5);
+/// For so long a first execution is repeated after outages, because a role may be ready before it serves.
+const WARMING: Duration = Duration::from_secs(10);
 
 /// The test commands of one run.
 pub(super) struct Driver<'a> {
@@ -41,8 +45,9 @@ pub(super) struct Driver<'a> {
     turn: RwLock<()>,
     /// Whether a check has ended while the system was still working off a backlog.
     is_draining: AtomicBool,
-    /// How long each workload command has taken before the faults.
-    usual_times: BTreeMap<String, Duration>,
+    /// How each workload command has run before the faults.
+    paces: BTreeMap<String, Pace>,
+    doubts: Doubts,
 }
 
 impl<'a> Driver<'a> {
@@ -67,6 +72,7 @@ impl<'a> Driver<'a> {
             }
             plan::of_template(&dir, files, wanted.as_deref(), &mut executor.seed.key(u64::MAX, 0))?
         } else {
+            executor.install_reporters().await?;
             plan::listed(test)
         };
         let judge = Judge::new(test, executor.on.recorder.clone());
@@ -78,12 +84,13 @@ impl<'a> Driver<'a> {
             commands,
             turn: RwLock::new(()),
             is_draining: AtomicBool::new(false),
-            usual_times: BTreeMap::new(),
+            paces: BTreeMap::new(),
+            doubts: Doubts::default(),
         };
         if test.has_templates() {
             driver.begin_template().await?
         } else {
-            driver.usual_times = driver.begin_listed().await?
+            driver.paces = driver.begin_listed().await?
         }
         Ok(driver)
     }
@@ -96,10 +103,11 @@ impl<'a> Driver<'a> {
     async fn alone(&self, command: &TestCommand, node: Option<usize>) -> Result<Option<Execution>, Error> {
         let on = &self.executor.on;
         on.set_awaited(Some(format!("the test command `{}`", command.name)));
+        let none = &mut Disturbance::default();
         tokio::select! {
             biased;
             () = on.stop.stopped() => Ok(None),
-            execution = self.executor.execute(0, command, node, &on.stop, pending()) => execution,
+            execution = self.executor.execute(0, command, node, &on.stop, pending(), none) => execution,
         }
     }
 
@@ -108,40 +116,74 @@ impl<'a> Driver<'a> {
         if !self.of(&[Kind::Eventually, Kind::Finally]).is_empty() {
             self.judge.expect(ANY_FINAL.0, ANY_FINAL.1, "none was run");
         }
-        for first in self.of(&[Kind::First]) {
-            let execution = self.alone(first, None).await?.ok_or(Error::Interrupted)?;
-            self.ledger.record(&first.name, &execution, true);
-            let Execution { ended, how, output, .. } = execution;
-            if ended != Ended::Passed {
-                let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
-                return Err(Error::Target(format!(
-                    "the test's set-up `{}` failed: {how}{output}",
-                    first.name
-                )));
+        self.set_up().await
+    }
+
+    async fn set_up(&self) -> Result<(), Error> {
+        for command in self.of(&[Kind::First, Kind::Control]) {
+            let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
+            if command.kind == Kind::First || execution.ended != Ended::Passed {
+                self.ledger.record(&command.name, &execution, true);
+            }
+            if execution.ended != Ended::Passed {
+                let (name, how, output) = (&command.name, &execution.how, first::quoted(&execution));
+                return Err(Error::Target(format!("the test's set-up `{name}` failed: {how}{output}")));
             }
         }
         Ok(())
     }
 
-    /// Runs each workload command once, which shows whether it can pass at all. Returns their times.
-    async fn begin_listed(&self) -> Result<BTreeMap<String, Duration>, Error> {
+    /// Runs each workload command once, which shows whether it can pass at all.
+    async fn begin_listed(&self) -> Result<BTreeMap<String, Pace>, Error> {
         for TestCommand { name, kind, .. } in &self.commands {
             match kind {
                 Kind::Eventually => self.judge.expect(EVENTUALLY, name, NOT_RUN),
                 Kind::Finally => self.judge.expect(FINALLY, name, NOT_RUN),
+                Kind::Control => {}
                 _ => self.judge.expect_driver(name),
             }
         }
-        let mut times = BTreeMap::new();
+        self.set_up().await?;
+        let (mut paces, mut idle) = (BTreeMap::new(), Vec::new());
         for command in self.of(&[Kind::Parallel]) {
-            let begun = Instant::now();
-            self.judge_driver(command, &self.alone(command, None).await?.ok_or(Error::Interrupted)?);
-            times.insert(command.name.clone(), begun.elapsed());
+            let (execution, time) = self.first_execution(command).await?;
+            idle.extend(first::idleness(&command.name, &execution));
+            paces.insert(command.name.clone(), Pace::of(&execution, time));
         }
-        Ok(times)
+        let are_all_idle = idle.len() == paces.len();
+        idle.pop().filter(|_| are_all_idle).map_or(Ok(paces), Err)
+    }
+
+    async fn first_execution(&self, command: &TestCommand) -> Result<(Execution, Duration), Error> {
+        let end = Instant::now() + WARMING;
+        loop {
+            let begun = Instant::now();
+            let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
+            let Some(error) = first::failure(&command.name, &execution) else {
+                self.judge_driver(command, &execution);
+                return Ok((execution, begun.elapsed()));
+            };
+            let is_last = execution.cause() != Some(Cause::Outage) || Instant::now() >= end;
+            self.ledger.record(&command.name, &execution, is_last);
+            if is_last {
+                return Err(error);
+            }
+            tokio::time::sleep(WARMING / 10).await;
+        }
+    }
+
+    /// Judges executions that have waited for experiments.
+    fn judge_doubts(&self, all: &[Doubt]) {
+        for doubt in all {
+            self.ledger.record(doubt.name(), &doubt.execution, false);
+            self.judge.driver(doubt.name(), &doubt.execution, false);
+        }
     }
 
     fn judge_driver(&self, command: &TestCommand, execution: &Execution) {
+        if self.doubts.defers(command, execution) {
+            return;
+        }
         self.ledger.record(&command.name, execution, false);
         if execution.ended == Ended::Passed && !self.judge.has_passed(&command.name) {
             if !self.executor.test.has_templates() {
@@ -154,7 +196,13 @@ impl<'a> Driver<'a> {
     }
 
     /// Runs a command that may meet faults.
-    async fn run_driver(&self, slot: usize, command: &TestCommand, over: &Stop) -> Result<(), Error> {
+    async fn run_driver(
+        &self,
+        slot: usize,
+        command: &TestCommand,
+        over: &Stop,
+        mut disturbance: Disturbance,
+    ) -> Result<(), Error> {
         let ends_with_eventually = self.executor.test.has_templates()
             && self
                 .of(&[Kind::Eventually, Kind::Finally])
@@ -168,11 +216,13 @@ impl<'a> Driver<'a> {
             }
         };
         let begun = Instant::now();
-        if let Some(execution) = self.executor.execute(slot, command, None, over, cancel).await? {
+        if let Some(execution) =
+            self.executor.execute(slot, command, None, over, cancel, &mut disturbance).await?
+        {
             self.judge_driver(command, &execution);
         }
-        if let Some(usual) = self.usual_times.get(&command.name) {
-            let stalled = begun.elapsed().saturating_sub(*usual + STALLED_AFTER);
+        if let Some(pace) = self.paces.get(&command.name) {
+            let stalled = pace.stall(begun.elapsed());
             self.executor.on.signals.add_stall(stalled / self.executor.test.concurrency() as u32);
         }
         Ok(())
@@ -203,7 +253,11 @@ impl<'a> Driver<'a> {
                     () = over.stopped() => return Ok(()),
                     turn = turn => turn,
                 };
-                self.run_driver(slot, command, over).await?;
+                // Of several commands at once, one would always be starting.
+                let pace = self.paces.get(&command.name).filter(|_| self.executor.test.concurrency() == 1);
+                let mut disturbance = Disturbance::default();
+                disturbance.spared_until = pace.and_then(|it| it.spared_until(&mut rng));
+                self.run_driver(slot, command, over, disturbance).await?;
             }
         }
         Ok(())
@@ -216,7 +270,7 @@ impl<'a> Driver<'a> {
             while self.executor.on.active().is_empty() && begun.elapsed() < at_latest {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
-            self.run_driver(0, command, over).await?;
+            self.run_driver(0, command, over, Disturbance::default()).await?;
         }
         Ok(())
     }
@@ -250,6 +304,14 @@ impl<'a> Driver<'a> {
             let waited = begun.elapsed();
             let traffic = TrafficSince::now(&self.executor.on);
             let Some(execution) = self.alone(command, node).await? else { return Ok(false) };
+            if kind == AGAIN
+                && (waited < limit || !execution.is_broken())
+                && waited < 3 * limit
+                && self.doubts.defers(command, &execution)
+            {
+                tokio::time::sleep(PAUSES.0).await;
+                continue;
+            }
             // An `eventually` is expected to fail at first, so only its last try is a result.
             let conclude = |decides| self.ledger.record(&command.name, &execution, decides);
             let when = match execution.ended {
@@ -345,7 +407,9 @@ impl<'a> Driver<'a> {
             match command.kind {
                 Kind::Eventually => self.until_passed(EVENTUALLY, command, limit).await?,
                 Kind::Finally => self.once(command).await?,
-                _ if self.judge.has_passed(&command.name) => self.until_passed(AGAIN, command, limit).await?,
+                Kind::Parallel if self.judge.has_passed(&command.name) => {
+                    self.until_passed(AGAIN, command, limit).await?
+                }
                 _ => {}
             }
         }
@@ -363,15 +427,26 @@ impl TestCommands for Driver<'_> {
     }
 
     async fn conclude(&self, limit: Duration) -> Result<(), Error> {
+        match self.executor.test.has_templates() {
+            true => self.conclude_template(limit).await?,
+            false => self.conclude_listed(limit).await?,
+        }
+        let (settled, excused) = self.doubts.settle(&self.executor).await?;
+        self.judge_doubts(&settled);
+        self.judge.warn_of_fragile(&excused);
         self.judge.warn_of_tolerated();
         self.judge.doubt_if_unusable();
         // A final check judges what the commands have left behind, however they ended.
         if self.of(&[Kind::Eventually, Kind::Finally]).is_empty() {
             self.judge.doubt_if_untested();
         }
-        match self.executor.test.has_templates() {
-            true => self.conclude_template(limit).await,
-            false => self.conclude_listed(limit).await,
-        }
+        Ok(())
+    }
+}
+
+impl Drop for Driver<'_> {
+    /// In a run that ends early, doubts stay unclear.
+    fn drop(&mut self) {
+        self.judge_doubts(&self.doubts.take());
     }
 }

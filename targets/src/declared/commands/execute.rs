@@ -2,17 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use squall_cluster::{Exit, Node, Output, Program};
-use squall_engine::described::{COMMANDS, TrafficSince};
+use squall_engine::described::{COMMANDS, TestLinks};
 use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error, Operation, Stop};
 use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 
+use super::evidence::{Disturbance, Timeline, Watcher};
 use super::outcome::{Reader, Traces, first_words};
 use super::plan::{Kind, TestCommand};
+use super::reporters::Reporters;
 use super::settings::TestOf;
 use super::suite::{Case, Cause};
 use super::toolchain;
@@ -58,6 +61,10 @@ pub(super) struct Execution {
     pub has_failed_cases: bool,
     /// Its operation, if it is in the history.
     pub invoked: Option<Event>,
+    /// The node on which it ran, or whose placeholders it had.
+    pub node: usize,
+    /// Its traffic, if the network has seen it and its causes depend on it.
+    pub timeline: Option<Arc<Timeline>>,
 }
 
 impl Execution {
@@ -70,6 +77,8 @@ impl Execution {
             whole: String::new(),
             cases: Vec::new(),
             has_failed_cases: false,
+            node: 0,
+            timeline: None,
         }
     }
 
@@ -79,6 +88,18 @@ impl Execution {
             self.cases.iter().filter(|case| case.state.cause().is_some()).collect();
         failures.sort_by_key(|case| std::cmp::Reverse(case.state));
         failures
+    }
+
+    /// Whether a fault has touched one of its connections.
+    pub fn is_broken(&self) -> bool {
+        self.timeline.as_ref().is_some_and(|it| it.exposure(None).is_broken)
+    }
+
+    /// Whether an outage may have ended it between a change and its clean-up.
+    pub fn is_cut_short(&self) -> bool {
+        self.ended != Ended::Passed
+            && self.is_broken()
+            && self.timeline.as_ref().is_some_and(|it| it.requests() > 0)
     }
 
     /// The worst cause of its failures.
@@ -115,6 +136,11 @@ pub(super) struct Executor<'a> {
     whole: &'a Definition,
     /// The number of executions of each slot. The last slot is that of `anytime_` commands.
     executions: Vec<AtomicU32>,
+    reporters: Option<Reporters>,
+    /// Whether an execution has passed before the faults although it got a reset.
+    has_usual_resets: AtomicBool,
+    /// See [`Traces::may_have_leftovers`].
+    may_have_leftovers: AtomicBool,
 }
 
 impl<'a> Executor<'a> {
@@ -127,7 +153,19 @@ impl<'a> Executor<'a> {
     ) -> Self {
         let executions = (0..=test.concurrency()).map(|_| AtomicU32::new(0)).collect();
         let reader = test.write.is_none().then(|| Reader::new(test));
-        Executor { test, on, seed, hosts, places: BTreeMap::new(), reader, whole, executions }
+        Executor {
+            test,
+            on,
+            seed,
+            hosts,
+            places: BTreeMap::new(),
+            reader,
+            whole,
+            executions,
+            reporters: None,
+            has_usual_resets: false.into(),
+            may_have_leftovers: false.into(),
+        }
     }
 
     /// The nodes of each role that runs commands.
@@ -156,7 +194,11 @@ impl<'a> Executor<'a> {
 
     /// A text with the placeholder values of the first node.
     pub fn render(&self, text: &Template) -> String {
-        text.render(&self.hosts[0].values(self.nodes()[0], &self.on.layout))
+        self.render_for(text, self.nodes()[0])
+    }
+
+    pub fn render_for(&self, text: &Template, node: usize) -> String {
+        text.render(&self.host(node).values(node, &self.on.layout))
     }
 
     /// A command with the placeholder values of `node`, and the host that runs it.
@@ -197,23 +239,13 @@ impl<'a> Executor<'a> {
         Ok(host.run(&program, self.test.timeout()).await?)
     }
 
-    /// The path, time of modification and text of each file that the description's `reports` match now. `None` if they cannot
-    /// be read. The time tells a new report from an old one with the same text, and is empty in an image without `stat`.
-    async fn reports(&self, node: usize) -> Option<Vec<[String; 3]>> {
-        const PRINT: &str = r#"IFS=; for pattern; do for f in $pattern; do
-            if [ -f "$f" ]; then printf '\0%s\0' "$f"; stat -c %y -- "$f" 2>/dev/null; printf '\0'; cat -- "$f" || exit; fi
-        done; done"#;
-        if self.test.reports.is_empty() {
-            return Some(Vec::new());
+    /// Installs the reporters, if the commands run beside the nodes.
+    pub async fn install_reporters(&mut self) -> Result<(), Error> {
+        if self.test.on.is_none() {
+            let (like, host) = self.program(&CommandOf::default(), self.nodes()[0])?;
+            self.reporters = Some(Reporters::install(host, like).await?);
         }
-        let values = self.host(node).values(node, &self.on.layout);
-        let patterns: Vec<String> = self.test.reports.iter().map(|pattern| pattern.render(&values)).collect();
-        let argv =
-            Vec::from_iter(["/bin/sh", "-c", PRINT, "sh"].into_iter().chain(patterns.iter().map(|it| &**it)));
-        let output = self.ask(node, &argv).await.ok().filter(|output| output.exit == Exit::Code(0))?;
-        let text = String::from_utf8_lossy(&output.stdout);
-        let parts: Vec<&str> = text.split('\0').skip(1).collect();
-        Some(parts.as_chunks::<3>().0.iter().map(|report| report.map(str::to_owned)).collect())
+        Ok(())
     }
 
     /// The first of `nodes` on which a command can start. `None` if `give_up` is raised first.
@@ -236,26 +268,39 @@ impl<'a> Executor<'a> {
         only: Option<usize>,
         give_up: &Stop,
         cancel: impl Future<Output = ()>,
+        disturbance: &mut Disturbance,
     ) -> Result<Option<Execution>, Error> {
         let (on, index) = (&self.on, self.executions[slot].fetch_add(1, Ordering::Relaxed));
         let mut nodes = only.map_or_else(|| self.nodes_of(command), |node| vec![node]);
         self.seed.operation(slot as u64, index.into()).shuffle(&mut nodes);
         let Some(node) = self.free_node(&nodes, give_up).await else { return Ok(None) };
-        let (program, host) = self.program(&command.command, node)?;
+        let (mut program, host) = self.program(&command.command, node)?;
+        let reporting = self.reporters.as_ref().and_then(|it| {
+            Some((it, it.add_to(&mut program.env, &command.name, &format!("{slot}-{index}"))?))
+        });
         let is_failing =
             || on.excuses.is_spoilt(node) || command.kind.runs_during_faults() && on.excuses.now(node);
         let (kills, was_failing) = (on.kills(node), is_failing());
         // Reports of earlier executions stay where they are, because they may be the user's files.
         let stale = self.reports(node).await;
-        let traffic = self.reader.as_ref().map(|_| TrafficSince::now(on));
+        let links = self
+            .reader
+            .as_ref()
+            .filter(|it| it.needs_evidence())
+            .and_then(|_| TestLinks::of(on, self.test.on.as_ref().map(|_| node)));
+        let mut watcher =
+            links.map(|links| Watcher::new(on, links, host, self.has_usual_resets.load(Ordering::Relaxed)));
         // The checks of a client's workload refuse operations that they do not know.
         let invoked = (!self.whole.has_client() && command.kind != Kind::Control)
             .then(|| self.invoke(slot, index, node, &command.name));
         let result = tokio::select! {
             biased;
+            Some(Err(error)) = OptionFuture::from(watcher.as_mut().map(|it| it.run(disturbance))) => return Err(error),
             result = host.run(&program, self.test.timeout()) => Some(result),
             () = cancel => None,
         };
+        let timeline =
+            OptionFuture::from(watcher.map(|it| it.finish(disturbance))).await.transpose()?.map(Arc::new);
         let on_node = self.test.on.is_some();
         let place = if on_node { format!(" on {}", on.name(node)) } else { String::new() };
         let was_hit = on_node && (on.kills(node) != kills || was_failing || is_failing());
@@ -293,19 +338,22 @@ impl<'a> Executor<'a> {
             Some(Err(_)) if on_node && !on.is_free(node) => hit(),
             Some(Err(error)) => return Err(not_started(error.to_string())),
         };
-        let mut execution = Execution::new(ended, how, output, invoked);
+        let mut execution = Execution { node, timeline, ..Execution::new(ended, how, output, invoked) };
+        if let Some((reporters, file)) = reporting {
+            traces.reported = reporters.take(host, &file, &command.name, ended == Ended::Passed).await?;
+        }
         if let Some(reader) = self.reader.as_ref().filter(|_| ended != Ended::Killed) {
-            traces.is_unanswered = ended != Ended::Passed && traffic.is_some_and(|it| it.is_unanswered());
+            let is_of_workload = matches!(command.kind, Kind::Parallel | Kind::Control);
+            traces.may_have_leftovers = is_of_workload && self.may_have_leftovers.load(Ordering::Relaxed);
             if let Some((stale, now)) = stale.zip(self.reports(node).await) {
                 traces.has_reports = !now.is_empty();
-                traces.reports = now
-                    .into_iter()
-                    .filter(|report| !stale.contains(report))
-                    .map(|[path, _, text]| (path, text))
-                    .collect();
+                traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
             reader.complete(&command.name, &mut execution, &traces);
-            let is_first = command.kind == Kind::Parallel && self.test.workload.len() == 1 && index == 0;
+            self.learn_from(&execution);
+            let is_first = command.kind == Kind::Parallel
+                && self.test.workload.len() == 1
+                && index as usize == self.test.setup.len();
             if is_first && ended == Ended::Passed && !self.test.reports.is_empty() && !traces.has_reports {
                 return Err(Error::Target(format!(
                     "`reports` matches no file after the test command `{}` has passed{place}; correct the pattern",
@@ -319,6 +367,17 @@ impl<'a> Executor<'a> {
         }
         self.complete(slot, &execution);
         Ok(Some(execution))
+    }
+
+    fn learn_from(&self, execution: &Execution) {
+        let Some(timeline) = &execution.timeline else { return };
+        if execution.ended == Ended::Passed && timeline.has_resets && !self.on.was_harmed() {
+            self.has_usual_resets.store(true, Ordering::Relaxed);
+        }
+        let has_outage = execution.cases.iter().any(|it| it.state.cause() == Some(Cause::Outage));
+        if execution.is_cut_short() || !execution.is_broken() && !has_outage {
+            self.may_have_leftovers.store(execution.is_cut_short(), Ordering::Relaxed);
+        }
     }
 
     fn invoke(&self, slot: usize, index: u32, node: usize, name: &str) -> Event {

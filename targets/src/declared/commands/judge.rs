@@ -36,6 +36,8 @@ struct Tally {
     /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
     has_tested: bool,
     has_tried_in_vain: bool,
+    /// Whether any of them had traffic during a fault, if that was seen.
+    has_met_fault: Option<bool>,
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
     failures: Seen,
@@ -110,6 +112,8 @@ impl Judge {
                 && execution.cases.iter().any(|case| case.state == State::Passed);
             // A fault that hits the command itself is tested by the next execution.
             let has_tested = has_passed_case || matches!(execution.ended, Ended::Passed | Ended::Killed);
+            tally.has_met_fault =
+                tally.has_met_fault.max(execution.timeline.as_ref().map(|it| it.has_met_fault));
             tally.has_tested |= has_tested;
             tally.has_tried_in_vain |= !has_tested && tally.passed > 0;
         }
@@ -239,6 +243,9 @@ impl Judge {
     /// Makes the run `unknown` if all that ran from the first fault on ended in outages, and so asserted nothing.
     pub fn doubt_if_untested(&self) {
         let tallies = self.tallies();
+        if tallies.values().map(|it| it.has_met_fault).max() == Some(Some(false)) {
+            self.properties.warn(format!("{UNTESTED}requests during a fault, because the test sent none then; lengthen the faults or the run"));
+        }
         let in_vain = tallies.iter().find(|(_, tally)| tally.has_tried_in_vain && tally.tolerated > 0);
         if let Some((name, tally)) = in_vain.filter(|_| !tallies.values().any(|tally| tally.has_tested)) {
             let why = format!(
@@ -258,6 +265,17 @@ impl Judge {
             self.tallies().iter().filter(|(_, tally)| is_unusable(tally) && tally.unclear == 0)
         {
             self.expect(UNCLEAR, name, &tally.last_tolerated);
+        }
+    }
+
+    /// Names the cases whose failed assertions an experiment has excused.
+    pub fn warn_of_fragile(&self, cases: &[String]) {
+        if let [first, rest @ ..] = cases {
+            let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
+            self.properties.warn(format!(
+                "{UNTESTED}an assertion of “{first}”{more} around outages, because it also fails if only the test's own \
+                 requests are held back; if it must hold even then, add its message to `wrong_answer`"
+            ));
         }
     }
 

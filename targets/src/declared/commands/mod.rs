@@ -3,28 +3,36 @@
 //! - `settings` has the keys. `plan` turns them, or a template that `discover` finds, into the commands of one run.
 //! - `drive` decides when each command runs, `execute` runs one as an operation, and `judge` decides what its end proves.
 //! - `hosts` finds the roles that run them, `setup` waits until they may begin, and `toolchain` has their variables.
-//! - `outcome` reads test cases with `suite` and explains their failures, and `ledger` records them.
+//! - `outcome` reads test cases with `suite` from the output, `reports` and `reporters`, and `ledger` records them.
+//! - `evidence` explains their failures by the network, and `doubts` by experiments.
+//! - `first` judges the execution before the faults, and `pace` fits the faults to it.
 //! - `crashes` takes the place of `drive` and `judge` in a test with `write` and `verify`.
 //!
 //! # Rules
 //!
 //! - The commands have their own pace and timeout, so they do not use the engine's workers. They record
 //!   their own operations, and their results as properties.
-//! - A failure is a wrong answer, an outage or unclear (`suite/cause.rs`). Only a fault excuses an outage, and an unclear
+//! - A failure is a wrong answer, an outage or unclear (`evidence/weigh.rs`). Only a fault excuses an outage, and an unclear
 //!   one makes the run `unknown`. A command that cannot start is an error.
 //! - A quiet period of `ANTITHESIS_STOP_FAULTS` delays and ends faults in `nemesis/src/inject.rs`.
 
 mod collapse;
 mod crashes;
 mod discover;
+mod doubts;
 mod drive;
+mod evidence;
 mod execute;
 mod failures;
+mod first;
 mod hosts;
 mod judge;
 mod ledger;
 mod outcome;
+mod pace;
 mod plan;
+mod reporters;
+mod reports;
 mod settings;
 mod setup;
 mod suite;

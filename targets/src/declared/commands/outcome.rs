@@ -5,9 +5,11 @@ use std::sync::{Mutex, PoisonError};
 
 use squall_cluster::Exit;
 
+use super::evidence::weigh;
 use super::execute::{Ended, Execution};
+use super::reports::Report;
 use super::settings::TestOf;
-use super::suite::{self, Case, Cause, Rules, State};
+use super::suite::{self, Case, Cause, Rules, Sign, State};
 
 /// How many failed cases an excerpt quotes, and how many lines and characters of each.
 const QUOTED: usize = 3;
@@ -21,12 +23,14 @@ const STREAM_BYTES_MAX: usize = 16 << 20;
 pub(super) struct Traces {
     pub stdout: Vec<u8>,
     pub stderr: Vec<u8>,
-    /// The paths and texts of the `reports` that it has written.
-    pub reports: Vec<(String, String)>,
+    /// The `reports` that it has written.
+    pub reports: Vec<Report>,
+    /// The lines of squall's reporters.
+    pub reported: String,
     /// Whether there are any `reports`, new or old.
     pub has_reports: bool,
-    /// Whether it has asked the nodes and got no data, so that it cannot have had a wrong answer.
-    pub is_unanswered: bool,
+    /// Whether an outage has cut an execution short, and none has run undisturbed since.
+    pub may_have_leftovers: bool,
 }
 
 /// Reads the executions of one run.
@@ -43,15 +47,23 @@ impl Reader {
         Reader { rules: Rules::of(test), trusts_exits: test.has_templates(), skipped: Mutex::default() }
     }
 
+    /// Whether the network's evidence can matter, which it cannot if exit codes decide.
+    pub fn needs_evidence(&self) -> bool {
+        !self.rules.has_exit_codes()
+    }
+
     /// Completes an execution of the command `name`, of which only the exit is known so far.
     pub fn complete(&self, name: &str, execution: &mut Execution, traces: &Traces) {
         let [(mut cases, stdout), (more, stderr)] =
-            [&traces.stdout, &traces.stderr].map(|it| suite::read(it));
+            [suite::read(&traces.stdout, &traces.stderr), suite::read(&traces.stderr, &traces.stdout)];
         cases.extend(more);
         if !traces.reports.is_empty() {
             // The files name the same cases in another way.
-            cases = traces.reports.iter().flat_map(|(path, xml)| cases_of_report(path, xml)).collect();
+            cases = traces.reports.iter().flat_map(Report::cases).collect();
         }
+        let mut cases = suite::with_reported(&traces.reported, cases);
+        execution.whole =
+            Vec::from_iter([&*stdout, &*stderr].into_iter().filter(|text| !text.is_empty())).join("\n");
         let exit = match execution.ended {
             Ended::Passed => Some(Exit::Code(0)),
             Ended::Failed(exit) => Some(exit),
@@ -63,12 +75,17 @@ impl Reader {
         }
         let is_suite = !cases.is_empty();
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
-        if execution.ended == Ended::Passed && has_failure {
+        let has_died = !self.rules.has_exit_codes()
+            && !is_suite
+            && [&stdout, &stderr].into_iter().any(|it| ends_in_assertion(it));
+        if execution.ended == Ended::Passed && (has_failure || has_died) {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
-        } else if execution.ended == Ended::Passed {
+        }
+        if execution.ended == Ended::Passed {
             self.notice_skips(name, execution, &cases);
-            cases.extend((!is_suite).then(|| Case::new(name, State::Passed)));
+            let state = if execution.ended == Ended::Passed { State::Passed } else { State::Skipped };
+            cases.extend((!is_suite).then(|| Case::new(name, state)));
         } else if !has_failure {
             // The names of cases that have passed say nothing about this failure.
             let streams =
@@ -81,16 +98,16 @@ impl Reader {
             cases.push(Case::failed(name, vec!["the rest of its output was cut off".to_owned()]));
         }
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
-            case.state = State::Failed(match self.rules.cause(&case.messages, exit) {
-                Cause::Unclear if traces.is_unanswered => Cause::Outage,
-                Cause::WrongAnswer if is_suite && !has_failure && !self.rules.has_exit_codes() => {
-                    Cause::Unclear
-                }
-                cause => cause,
+            // What a runner prints outside its cases is no assertion of a test.
+            let is_outside = is_suite && !has_failure && !self.rules.has_exit_codes();
+            case.is_assertion =
+                case.is_assertion.or((is_outside && Sign::of(case) == Sign::Assertion).then_some(false));
+            let cause = self.rules.cause(&case.messages, exit).or_else(|| match &execution.timeline {
+                Some(it) => weigh(Sign::of(case), it.exposure(case.span.as_ref()), traces.may_have_leftovers),
+                None => Some(Sign::of(case).cause()),
             });
+            (case.state, case.is_doubted) = (State::Failed(cause.unwrap_or(Cause::Unclear)), cause.is_none());
         }
-        execution.whole =
-            Vec::from_iter([stdout, stderr].into_iter().filter(|text| !text.is_empty())).join("\n");
         execution.cases = cases;
         if has_failure {
             execution.output = excerpt(&execution.failures());
@@ -100,9 +117,12 @@ impl Reader {
 
     /// Many suites skip their tests if the server cannot be reached, so a pass with more skips proves nothing.
     fn notice_skips(&self, name: &str, execution: &mut Execution, cases: &[Case]) {
-        let count = cases.iter().filter(|case| case.state == State::Skipped).count();
+        // A runner may name only some of its cases.
+        let totals = suite::totals(&execution.whole);
+        let named = cases.iter().filter(|case| case.state == State::Skipped).count();
+        let count = named.max(totals.as_ref().map_or(0, |it| it.skipped as usize));
         let mut skipped = self.skipped.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_all = count > 0 && count == cases.len();
+        let is_all = named == cases.len() && totals.map_or(count > 0, |it| it.evaluated == 0);
         if !self.trusts_exits && (is_all || skipped.get(name).is_some_and(|fewest| count > *fewest)) {
             let how = if is_all {
                 "no test case has run".to_owned()
@@ -116,15 +136,14 @@ impl Reader {
     }
 }
 
-/// A file that cannot be read may have had a failure, so it is one.
-fn cases_of_report(path: &str, xml: &str) -> Vec<Case> {
-    suite::read_junit(xml).unwrap_or_else(|why| {
-        vec![Case { output: why, ..Case::failed(path, vec!["the report is no JUnit XML".to_owned()]) }]
-    })
+/// Whether a script of Python or Node.js has died of an assertion, whose exit code a pipe may have hidden.
+fn ends_in_assertion(text: &str) -> bool {
+    let has_trace = text.contains("Traceback (most recent call last)") || text.contains("\nNode.js v");
+    has_trace && suite::messages(text).last().is_some_and(|last| last.starts_with("AssertionError"))
 }
 
 /// The names and the last messages of failed cases.
-fn excerpt(failures: &[&Case]) -> String {
+pub(super) fn excerpt(failures: &[&Case]) -> String {
     let mut lines = Vec::new();
     for case in failures.iter().take(QUOTED) {
         lines.push(format!("{}:", case.name));

@@ -19,7 +19,7 @@ pub(super) enum Kind {
     Anytime,
     Eventually,
     Finally,
-    /// Its failure is expected, so it is no operation.
+    /// It is no operation, because it prepares the test or its failure is expected.
     Control,
 }
 
@@ -60,6 +60,7 @@ pub(super) struct TestCommand {
 /// The commands that the description lists.
 pub(super) fn listed(test: &TestOf) -> Vec<TestCommand> {
     let lists = [
+        (&test.setup, Kind::Control),
         (&test.workload, Kind::Parallel),
         (&test.eventually, Kind::Eventually),
         (&test.finally, Kind::Finally),

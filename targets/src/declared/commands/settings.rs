@@ -21,6 +21,9 @@ section! {
         pub on: Option<String> => optional Text,
         /// Environment variables.
         pub env: BTreeMap<String, Template> => optional Map<Template>,
+        /// Commands that run once before all others, such as a migration.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub setup: Vec<(String, CommandOf)> => optional Commands,
         /// Commands that are repeated during the faults, and must pass again after them.
         pub workload: Vec<(String, CommandOf)> => optional Commands,
         /// Commands that are repeated after the faults until they pass.
@@ -34,7 +37,7 @@ section! {
         /// Whether the commands wait until a program reports `setup_complete`. By default, templates in an image do.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub setup_complete: Option<bool> => optional bool,
-        /// The exit codes that are violations even during faults. By default a failure's message decides; for templates `any`.
+        /// The exit codes that are violations even during faults. By default a failure's kind and its connections decide; for templates `any`.
         pub violations: Option<Violations> => optional ExitCodes,
         /// Regular expressions for the messages of failures that are violations even during faults.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -137,8 +140,13 @@ impl TestOf {
     }
 
     fn commands(&self) -> impl Iterator<Item = &CommandOf> {
-        let named =
-            self.workload.iter().chain(&self.eventually).chain(&self.finally).map(|(_, command)| command);
+        let named = self
+            .setup
+            .iter()
+            .chain(&self.workload)
+            .chain(&self.eventually)
+            .chain(&self.finally)
+            .map(|(_, command)| command);
         named.chain(&self.write).chain(&self.verify)
     }
 
@@ -156,11 +164,17 @@ impl TestOf {
     /// Gives commands that run beside the nodes, in the folder `dir`, the variables of their toolchains.
     pub fn inherit_toolchain(&mut self, dir: &Path) {
         if self.on.is_none() && !self.has_templates() {
-            let texts =
-                self.commands().map(|command| serde_json::json!(command).to_string().replace("\\n", " "));
             let user = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-            self.toolchain = super::toolchain::inherited(&Vec::from_iter(texts), dir, &user);
+            self.toolchain = super::toolchain::inherited(&self.command_texts(), dir, &user);
         }
+    }
+
+    fn command_texts(&self) -> Vec<String> {
+        self.commands().map(|command| serde_json::json!(command).to_string().replace("\\n", " ")).collect()
+    }
+
+    pub(super) fn runs_maven(&self) -> bool {
+        super::toolchain::names_any(&self.command_texts(), "mvn mvnw mvnd")
     }
 
     pub(super) fn concurrency(&self) -> usize {

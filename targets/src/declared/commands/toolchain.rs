@@ -55,9 +55,10 @@ const OTHERS: [Toolchain; 4] = [
     },
     Toolchain {
         programs: "mvn mvnw gradle gradlew",
-        files: "",
-        variables: "JAVA_HOME MAVEN_OPTS GRADLE_OPTS",
-        folders: &[("GRADLE_USER_HOME", ".gradle")],
+        files: "pom.xml build.gradle build.gradle.kts settings.gradle settings.gradle.kts",
+        variables: "JAVA_HOME MAVEN_OPTS MAVEN_ARGS MAVEN_USER_HOME GRADLE_OPTS",
+        // `harness/reporters/prepare.sh` finds Maven's files there.
+        folders: &[("GRADLE_USER_HOME", ".gradle"), ("SQUALL_USER_HOME", "")],
     },
 ];
 /// What every toolchain may need: libraries, and the managers of versions.
@@ -84,11 +85,15 @@ fn at_home(path: &str, user: Variables<'_>) -> Option<PathBuf> {
     moved.or_else(|| Some(Path::new(&user("HOME")?).join(path)))
 }
 
+/// Whether a command has one of these words.
+pub(super) fn names_any(commands: &[String], programs: &str) -> bool {
+    let mut words = commands.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '.'));
+    words.any(|word| programs.split_whitespace().any(|program| program == word))
+}
+
 impl Toolchain {
     fn is_used(&self, commands: &[String], dir: &Path) -> bool {
-        let mut words =
-            commands.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '.'));
-        words.any(|word| self.programs.split_whitespace().any(|program| program == word))
+        names_any(commands, self.programs)
             || self.files.split_whitespace().any(|file| dir.join(file).exists())
     }
 

@@ -95,7 +95,7 @@ pub(super) fn role(
     }
     role.networking = networks::of_nodes(service, project).map_err(of_service)?;
     role.may_finish = !runs_tests && may_finish(service, project, own);
-    role.published.clone_from(&service.published);
+    role.published.extend(&service.published);
     (role.max_restarts, role.stop_grace) = (service.max_restarts, service.stop_grace_period);
     role.aliases = [&service.name].into_iter().chain(&service.aliases).cloned().collect();
     role.aliases.retain(|alias| *alias != name);

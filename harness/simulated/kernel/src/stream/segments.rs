@@ -207,6 +207,7 @@ impl Kernel {
     }
 
     pub(super) fn take_reset(&mut self, file: usize) {
+        self.links.count_broken(self.link(file));
         let end = &self.files[file].end;
         self.abort(file, if end.fin && !end.shut { errno::EPIPE } else { errno::ECONNRESET });
     }

@@ -1,11 +1,11 @@
-//! Tells a wrong answer from an outage.
+//! What a failure says of itself, and what the description says of it.
 //!
-//! A false "outage" hides a bug and a false "wrong answer" raises a false alarm, so whatever has signs of both, or of
-//! neither, is unclear.
+//! Whatever has signs of both an assertion and an outage, or of neither, proves nothing by its words.
 
 use regex_lite::Regex;
 use squall_cluster::Exit;
 
+use super::Case;
 use crate::declared::commands::settings::{TestOf, Violations};
 
 /// Why a test has failed. Of several failures, the greatest counts.
@@ -19,6 +19,46 @@ pub(in crate::declared::commands) enum Cause {
     WrongAnswer,
 }
 
+/// The kind of a failure, by the class of its exception or else by its messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::declared::commands) enum Sign {
+    Assertion,
+    /// An error of a connection, a timeout, or the status of a gateway.
+    Outage,
+    /// Any other error.
+    Error,
+    /// An assertion that may be about an outage, or an error that may be about a wrong answer.
+    Mixed,
+}
+
+impl Sign {
+    /// An outage must be the last message, because a test may log one and go on.
+    pub fn of(case: &Case) -> Sign {
+        let shown = Vec::from_iter(case.messages.iter().map(|message| shown_by(message, case.is_assertion)));
+        let has = |sign| shown.contains(&sign);
+        if has(Sign::Assertion) {
+            if has(Sign::Outage) || case.is_assertion.is_some() && has(Sign::Mixed) {
+                Sign::Mixed
+            } else {
+                Sign::Assertion
+            }
+        } else if has(Sign::Mixed) {
+            Sign::Mixed
+        } else {
+            shown.last().copied().unwrap_or(Sign::Error)
+        }
+    }
+
+    /// The cause of such a failure if nothing else is known.
+    pub fn cause(self) -> Cause {
+        match self {
+            Sign::Assertion => Cause::WrongAnswer,
+            Sign::Outage => Cause::Outage,
+            Sign::Error | Sign::Mixed => Cause::Unclear,
+        }
+    }
+}
+
 /// How assertion libraries word a failure. All lists are in lower case.
 const ASSERTIONS: &str = "assertionerror|assertionfailederror|err_assertion|comparisonfailure|assertion failed|\
     assertion `|expect(|not equal|should be true|should be false|did not raise|failed asserting that";
@@ -30,13 +70,25 @@ const NO_CONNECTION: &str = "connection refused|connection reset|connection clos
     connectionerror|connecterror|connectexception|connectionexception|socketexception|unknownhostexception|\
     connectionrefused|connectionreset|closed the connection|lost connection|bad connection|closed network connection|\
     terminating connection|could not connect|couldn't connect|cannot connect|can't connect|unable to connect|\
-    failed to connect|error connecting|not connected|disconnected|econnrefused|econnreset|econnaborted|epipe|etimedout|\
-    ehostunreach|enetunreach|enotfound|eai_again|broken pipe|brokenpipe|no route to host|is unreachable|socket hang up|\
+    failed to connect|error connecting|not connected|disconnected|\
+    broken pipe|brokenpipe|no route to host|is unreachable|socket hang up|\
     socket closed|other side closed|fetch failed|empty reply from server|recv failure|incompleteread|unexpected eof|: eof|\
     no such host|name resolution|name or service not known|could not resolve host|service unavailable|bad gateway|\
     code = unavailable|statuscode.unavailable|server has gone away|is starting up|is shutting down|in recovery mode|\
     not yet accepting connections|loading the dataset in memory|clusterdown|no leader|leader changed|\
     maxretriesperrequest|max retries per request|max retries exceeded";
+/// These count only as whole words: `InvoiceNotFound` contains one.
+const ERROR_CODES: [&str; 9] = [
+    "econnrefused",
+    "econnreset",
+    "econnaborted",
+    "epipe",
+    "etimedout",
+    "ehostunreach",
+    "enetunreach",
+    "enotfound",
+    "eai_again",
+];
 const NO_ANSWER: &str = "timed out|timeouterror|timeoutexception|timeoutexpired|timeoutfailure|timelimitexceeded|\
     i/o timeout|timeout exceeded|timeout expired|timeout of |timeout reading|timeout waiting|timeout >|connecttimeout|\
     readtimeout|gateway timeout|gateway time-out|deadline exceeded|deadline_exceeded|cancelledbyparent";
@@ -48,41 +100,31 @@ const SUSPICIOUS: &str = "twice|duplicate|mismatch|wrong|inconsisten|corrupt|vio
 /// The HTTP statuses of a server that cannot reach what is behind it.
 const GATEWAY_STATUSES: [&str; 3] = ["502", "503", "504"];
 
-/// The cause that one message shows, if any.
-fn shown_by(message: &str) -> Option<Cause> {
-    let text = message.to_lowercase();
+/// `by_class` says whether it is an assertion, if that is known.
+fn shown_by(message: &str, by_class: Option<bool>) -> Sign {
+    // pytest prints the objects in an assertion, and a client shows its settings.
+    let text = message.to_lowercase().replace("timeout=", "=");
     let has = |phrases: &str| phrases.split('|').any(|phrase| text.contains(phrase));
     let words: Vec<&str> = text.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
     let has_word = |wanted: &[&str]| words.iter().any(|word| wanted.contains(word));
     let compares = has_word(&["want", "wanted"])
         || has_word(&["expected"]) && has_word(&["got", "but", "actual", "received"]);
-    let is_assertion = (has(ASSERTIONS) || text.starts_with("assert ") || compares) && !has(ABOUT_ERRORS);
+    let sounds_like_one = has(ASSERTIONS) || text.starts_with("assert ") || compares;
+    let is_assertion = by_class.unwrap_or(sounds_like_one) && !has(ABOUT_ERRORS);
     let is_http = has("status|response|http");
-    let is_outage = has(NO_CONNECTION) || has(NO_ANSWER);
+    let is_outage = has(NO_CONNECTION) || has(NO_ANSWER) || has_word(&ERROR_CODES);
     let is_gateway = has_word(&GATEWAY_STATUSES);
     let may_be_status =
         (is_gateway || has_word(&["500"])) && (is_http || has_word(&["200", "201", "202", "204"]));
     match is_assertion {
         _ if is_gateway && is_http && (!is_assertion || has_word(&["200", "201", "202", "204"])) => {
-            Some(Cause::Outage)
+            Sign::Outage
         }
-        true if is_outage || may_be_status || has(WAITING) => Some(Cause::Unclear),
-        true => Some(Cause::WrongAnswer),
-        false if is_outage && !has(SUSPICIOUS) => Some(Cause::Outage),
-        false => has(SUSPICIOUS).then_some(Cause::Unclear),
-    }
-}
-
-/// The cause that the messages of one failure show. An outage must be the last, because a test may log one and go on.
-fn shown_by_all(messages: &[String]) -> Cause {
-    let shown: Vec<Option<Cause>> = messages.iter().map(|message| shown_by(message)).collect();
-    let has = |cause| shown.contains(&Some(cause));
-    if has(Cause::WrongAnswer) && !has(Cause::Outage) {
-        Cause::WrongAnswer
-    } else if shown.last() == Some(&Some(Cause::Outage)) && !has(Cause::WrongAnswer) && !has(Cause::Unclear) {
-        Cause::Outage
-    } else {
-        Cause::Unclear
+        true if is_outage || may_be_status || has(WAITING) => Sign::Mixed,
+        true => Sign::Assertion,
+        false if has(SUSPICIOUS) => Sign::Mixed,
+        false if is_outage => Sign::Outage,
+        false => Sign::Error,
     }
 }
 
@@ -107,22 +149,22 @@ impl Rules {
         self.violations.is_some()
     }
 
-    /// The cause of a failure with these messages. `exit` is that of its command, unless that has timed out.
-    pub fn cause(&self, messages: &[String], exit: Option<Exit>) -> Cause {
+    /// The cause of a failure with these messages, if the description decides it. `exit` is that of its command, unless that has timed out.
+    pub fn cause(&self, messages: &[String], exit: Option<Exit>) -> Option<Cause> {
         let matches = |patterns: &[Regex], message: &String| patterns.iter().any(|it| it.is_match(message));
         let is_listed = |codes: &[i32]| matches!(exit, Some(Exit::Code(code)) if codes.contains(&code));
         let rest: Vec<String> = messages.iter().filter(|it| !matches(&self.outage, it)).cloned().collect();
-        match &self.violations {
+        Some(match &self.violations {
             _ if messages.iter().any(|message| matches(&self.wrong_answer, message)) => Cause::WrongAnswer,
             Some(Violations::Codes(codes)) if is_listed(codes) => Cause::WrongAnswer,
             // The pattern explains the messages that it matches, and not an assertion beside them.
-            _ if rest.len() < messages.len() => match shown_by_all(&rest) {
-                Cause::WrongAnswer => Cause::Unclear,
+            _ if rest.len() < messages.len() => match Sign::of(&Case::failed("", rest)) {
+                Sign::Assertion => Cause::Unclear,
                 _ => Cause::Outage,
             },
             Some(Violations::Any) if exit.is_some() => Cause::WrongAnswer,
             Some(_) => Cause::Excused,
-            None => shown_by_all(messages),
-        }
+            None => return None,
+        })
     }
 }

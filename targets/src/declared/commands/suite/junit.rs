@@ -12,7 +12,9 @@ fn text_of(node: Node<'_, '_>) -> String {
 /// What a `failure` or an `error` says. Its text is used only without a `message`, because it may quote source code.
 fn told(problem: Node<'_, '_>) -> Vec<String> {
     let (class, text) = (problem.attribute("type").unwrap_or_default(), text_of(problem));
-    match problem.attribute("message").filter(|message| !["", "Failed"].contains(message)) {
+    // That of nextest has only the place of a panic.
+    let is_telling = |message: &&str| !["", "Failed"].contains(message) && !message.contains(" panicked at ");
+    match problem.attribute("message").filter(is_telling) {
         Some(message) => {
             // Node.js has the class only in the text.
             let class = if text.contains("code: 'ERR_ASSERTION'") { "AssertionError" } else { class };
@@ -20,8 +22,38 @@ fn told(problem: Node<'_, '_>) -> Vec<String> {
             let first = if class.is_empty() { message.to_owned() } else { format!("{class}: {message}") };
             vec![Vec::from_iter([&*first].into_iter().chain(causes)).join("\n")]
         }
+        None if text.contains(" panicked at ") => super::sections::panic_of(&text),
         None => one_message(&format!("{class}\n{text}")),
     }
+}
+
+/// Whether a problem is an assertion, if its `type` is a class of Java. Surefire calls any other exception an error.
+fn is_assertion(problem: Node<'_, '_>) -> Option<bool> {
+    let class = problem.attribute("type").filter(|it| it.matches('.').count() >= 2 && !it.contains(' '))?;
+    let is_failure = problem.tag_name().name().ends_with("ailure");
+    Some(is_failure && !class.ends_with("Exception"))
+}
+
+/// Gives the cases of a suite that `ended` then their times. A report has only lengths, and none for what lies between its cases.
+fn add_times(suite: Node<'_, '_>, cases: &mut [Case], ended: f64) -> Option<()> {
+    /// Lengths are rounded to milliseconds, and the report is written after the end.
+    const ROUNDING: f64 = 0.001;
+    const WRITING: f64 = 0.3;
+    let length = |node: Node<'_, '_>| node.attribute("time")?.replace(',', "").parse::<f64>().ok();
+    let lengths = suite.descendants().filter(|it| it.has_tag_name("testcase")).map(length);
+    let lengths: Vec<f64> = lengths.map(|it| Some((it? - ROUNDING).max(0.0))).collect::<Option<_>>()?;
+    let (all, mut before, mut after) = (length(suite)?, 0.0, lengths.iter().sum::<f64>());
+    // Cases that run at once or again have no order, and are not all in the suite's length.
+    let is_repeated = suite
+        .descendants()
+        .any(|it| ["flaky", "rerun"].iter().any(|start| it.tag_name().name().starts_with(start)));
+    (after <= all && !is_repeated).then_some(())?;
+    for (case, length) in cases.iter_mut().zip(lengths) {
+        after -= length;
+        case.span = super::reported::span(ended - all - WRITING + before, ended - after);
+        before += length;
+    }
+    Some(())
 }
 
 fn case(node: Node<'_, '_>) -> Case {
@@ -33,12 +65,15 @@ fn case(node: Node<'_, '_>) -> Case {
     let children =
         |tags: &'static [&str]| node.children().filter(move |it| tags.contains(&it.tag_name().name()));
     // Surefire passes a test that passes when it is repeated.
-    const PROBLEMS: &[&str] = &["failure", "error", "flakyFailure", "flakyError"];
+    const PROBLEMS: &[&str] =
+        &["failure", "error", "flakyFailure", "flakyError", "rerunFailure", "rerunError"];
     let mut case = if children(PROBLEMS).next().is_some() {
         Case::failed(&name, children(PROBLEMS).flat_map(told).collect())
     } else {
         Case::new(&name, if children(&["skipped"]).next().is_some() { State::Skipped } else { State::Passed })
     };
+    case.is_assertion =
+        children(PROBLEMS).map(is_assertion).collect::<Option<Vec<_>>>().into_iter().flatten().max();
     let parts = node
         .children()
         .filter(Node::is_element)
@@ -47,15 +82,23 @@ fn case(node: Node<'_, '_>) -> Case {
     case
 }
 
-/// The cases of a document, or why it is none.
-pub(in crate::declared::commands) fn read_file(xml: &str) -> Result<Vec<Case>, String> {
+/// The cases of a document, or why it is none. `written` is the time of its file, in seconds since 1970.
+pub(in crate::declared::commands) fn read_file(xml: &str, written: Option<f64>) -> Result<Vec<Case>, String> {
     // Tests print characters that XML forbids, and not every runner escapes them.
     let xml =
         xml.trim_start_matches('\u{feff}').replace(|c: char| c < ' ' && !matches!(c, '\t' | '\n' | '\r'), "");
     let document = Document::parse(xml.trim()).map_err(|e| e.to_string())?;
     match document.root_element().tag_name().name() {
         "testsuites" | "testsuite" => {
-            Ok(document.descendants().filter(|it| it.has_tag_name("testcase")).map(case).collect())
+            let mut cases =
+                Vec::from_iter(document.descendants().filter(|it| it.has_tag_name("testcase")).map(case));
+            // Only Surefire writes each report as soon as its class has ended.
+            let is_of_surefire =
+                document.root_element().attributes().any(|it| it.value().contains("/surefire/"));
+            written
+                .filter(|_| is_of_surefire)
+                .and_then(|it| add_times(document.root_element(), &mut cases, it));
+            Ok(cases)
         }
         other => Err(format!("its root is `{other}`, not `testsuites` or `testsuite`")),
     }
@@ -67,7 +110,7 @@ pub(super) fn read_within(mut text: &str) -> (Vec<Case>, String) {
     while let Some(start) = text.find("<testsuite") {
         let closing = if text[start..].starts_with("<testsuites") { "</testsuites>" } else { "</testsuite>" };
         let Some(end) = text[start..].find(closing).map(|at| start + at + closing.len()) else { break };
-        match read_file(&text[start..end]) {
+        match read_file(&text[start..end], None) {
             Ok(found) => {
                 readable.push_str(&text[..start]);
                 readable.extend(found.iter().map(|case| format!("{}\n{}\n", case.name, case.output)));

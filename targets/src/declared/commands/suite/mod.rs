@@ -8,15 +8,20 @@ mod go;
 mod junit;
 mod message;
 mod pytest;
+mod reported;
 mod sections;
 mod tap;
 #[cfg(test)]
 mod tests;
 mod totals;
 
-pub(super) use cause::{Cause, Rules};
+use std::ops::Range;
+use std::time::Duration;
+
+pub(super) use cause::{Cause, Rules, Sign};
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
+pub(super) use reported::merge as with_reported;
 pub(super) use totals::totals;
 
 /// How a test case has ended.
@@ -46,11 +51,32 @@ pub(super) struct Case {
     pub messages: Vec<String>,
     /// All that the runner has printed about it.
     pub output: String,
+    /// When it ran by the wall clock, since 1970.
+    pub span: Option<Range<Duration>>,
+    /// Whether its exception is an assertion, if its runner names the class.
+    pub is_assertion: Option<bool>,
+    /// Whether only an experiment can tell the cause of its failure.
+    pub is_doubted: bool,
 }
 
 impl Case {
     pub fn new(name: &str, state: State) -> Case {
-        Case { name: name.trim().to_owned(), state, messages: Vec::new(), output: String::new() }
+        Case {
+            name: name.trim().to_owned(),
+            state,
+            messages: Vec::new(),
+            output: String::new(),
+            span: None,
+            is_assertion: None,
+            is_doubted: false,
+        }
+    }
+
+    /// The first line of its last message without digits, by which failures are compared.
+    pub fn gist(&self) -> String {
+        let line = self.messages.last().and_then(|it| it.trim().lines().next()).unwrap_or_default();
+        let words = line.split(|c: char| !c.is_alphanumeric());
+        Vec::from_iter(words.filter(|it| !it.is_empty() && !it.contains(char::is_numeric))).join(" ")
     }
 
     /// A failure with these messages, whose cause is yet to be decided.
@@ -59,15 +85,16 @@ impl Case {
     }
 }
 
-/// The cases in one stream of a command, and the stream as people read it.
-pub(super) fn read(stream: &[u8]) -> (Vec<Case>, String) {
+/// The cases in one stream of a command, and the stream as people read it. The runner's summary may be in the `other` stream.
+pub(super) fn read(stream: &[u8], other: &[u8]) -> (Vec<Case>, String) {
     let text = without_colours(&String::from_utf8_lossy(stream));
     // These two formats escape their texts, which would hide secrets from the mask.
     let (mut cases, text, rest) = go::read_events(&text);
     let lines: Vec<&str> = rest.lines().collect();
-    for reader in [tap::read, go::read, pytest::read, sections::read] {
+    for reader in [tap::read, go::read, pytest::read] {
         cases.extend(reader(&lines));
     }
+    cases.extend(sections::read(&lines, &without_colours(&String::from_utf8_lossy(other))));
     let (of_junit, text) = junit::read_within(&text);
     cases.extend(of_junit);
     (cases, text)

@@ -22,21 +22,25 @@ fn after_number(line: &str) -> Option<&str> {
 }
 
 /// The message of a test that has panicked, without what it has printed before.
-fn panic_of(text: &str) -> Vec<String> {
+pub(super) fn panic_of(text: &str) -> Vec<String> {
     let after = text.rsplit_once(" panicked at ").and_then(|(_, rest)| rest.split_once('\n'));
     one_message(after.map_or(text, |(_, rest)| rest.split("stack backtrace:").next().unwrap_or(rest)))
 }
 
+/// How the summaries of two runners begin. Vitest prints its failures to the other stream.
+const JEST: &str = "Test Suites: ";
+const VITEST: &str = "Test Files ";
+
 const RUNNERS: [Runner; 6] = [
     Runner {
-        sums_up: |line| line.starts_with("Test Suites: "),
+        sums_up: |line| line.starts_with(JEST),
         has_failures_last: false,
         heading: |line| line.strip_prefix("● ").filter(|name| *name != "Console"),
         endings: &["Test Suites: ", "PASS ", "FAIL ", "● Console", "Summary of all failing tests"],
         messages: one_message,
     },
     Runner {
-        sums_up: |line| line.starts_with("Test Files "),
+        sums_up: |line| line.starts_with(VITEST),
         has_failures_last: false,
         heading: |line| line.strip_prefix("FAIL  "),
         endings: &["Test Files ", "⎯⎯"],
@@ -120,8 +124,14 @@ impl Runner {
                 name.pop();
             }
             let output = body.join("\n");
-            // Jest repeats its failures at the end.
-            if !cases.iter().any(|case| case.name == name && case.output.trim() == output.trim()) {
+            // Jest repeats its failures at the end, and adds a section for the assertions that an error has prevented.
+            let is_count = ["expect.assertions(", "expect.hasAssertions("]
+                .iter()
+                .any(|it| output.trim().starts_with(it));
+            if !cases
+                .iter()
+                .any(|case| case.name == name && (is_count || case.output.trim() == output.trim()))
+            {
                 cases.push(Case { output: output.clone(), ..Case::failed(&name, (self.messages)(&output)) });
             }
         }
@@ -129,13 +139,36 @@ impl Runner {
     }
 }
 
-pub(super) fn read(lines: &[&str]) -> Vec<Case> {
-    let summary = |runner: &Runner| lines.iter().position(|line| (runner.sums_up)(line.trim_start()));
+/// A failure of unittest, `cargo test` or `pytest -v` whose message would only have followed at the end.
+fn unexplained(line: &str) -> Option<Case> {
+    let name = [" ... FAIL", " ... FAILED"].iter().find_map(|end| line.strip_suffix(end));
+    let name = name.or(line.split_once(" FAILED ").map(|it| it.0).filter(|it| it.contains(".py::")))?;
+    let message = "its runner ended before it said what was wrong".to_owned();
+    Some(Case::failed(name.strip_prefix("test ").unwrap_or(name), vec![message]))
+}
+
+pub(super) fn read(lines: &[&str], other: &str) -> Vec<Case> {
+    let summary = |runner: &Runner| {
+        let sums_up = |line: &str| (runner.sums_up)(line.trim_start());
+        let is_elsewhere = || (runner.sums_up)(VITEST) && other.lines().any(sums_up);
+        lines.iter().copied().position(sums_up).or_else(|| is_elsewhere().then_some(0))
+    };
     let present: Vec<_> = RUNNERS.iter().filter_map(|runner| Some((runner, summary(runner)?))).collect();
-    let mut cases: Vec<Case> =
-        lines.iter().filter(|_| !present.is_empty()).filter_map(|line| marked(line.trim())).collect();
+    if present.is_empty() {
+        let is_explained = lines.iter().any(|line| line.contains("= FAILURES ="));
+        return lines.iter().filter(|_| !is_explained).filter_map(|line| unexplained(line)).collect();
+    }
+    let mut cases: Vec<Case> = lines.iter().filter_map(|line| marked(line.trim())).collect();
     for (runner, at) in present {
-        cases.extend(runner.failures(&lines[if runner.has_failures_last { at } else { 0 }..]));
+        // Jest marks its warnings like failures, but prints them before any file that has failed.
+        let first = match (runner.sums_up)(JEST) {
+            true => {
+                lines.iter().position(|line| line.trim_start().starts_with("FAIL ")).unwrap_or(lines.len())
+            }
+            false if runner.has_failures_last => at,
+            false => 0,
+        };
+        cases.extend(runner.failures(&lines[first..]));
     }
     cases
 }

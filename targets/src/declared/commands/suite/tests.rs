@@ -11,7 +11,12 @@ fn listed() -> TestOf {
 }
 
 fn cause(test: &TestOf, output: &str) -> Cause {
-    Rules::of(test).cause(&messages(output), EXIT)
+    let case = Case::failed("", messages(output));
+    Rules::of(test).cause(&case.messages, EXIT).unwrap_or(Sign::of(&case).cause())
+}
+
+fn read(stream: &[u8]) -> (Vec<Case>, String) {
+    super::read(stream, &[])
 }
 
 /// Each sample is what a runner has printed for one suite, whose cases are named after their results.
@@ -22,7 +27,7 @@ fn the_cases_of_each_runner_are_found_and_explained() {
         let cases = read(&std::fs::read(&file).unwrap()).0;
         let mut found = Vec::new();
         for case in &cases {
-            let word = match case.state.cause().map(|_| Rules::of(&listed()).cause(&case.messages, EXIT)) {
+            let word = match case.state.cause().map(|_| Sign::of(case).cause()) {
                 None if case.state == State::Passed => "passes",
                 None => continue,
                 Some(Cause::Outage) => "outage",
@@ -60,6 +65,7 @@ fn only_a_failure_with_one_kind_of_sign_has_a_cause() {
         "RuntimeError: a request that timed out was credited twice",
         "",
         "KeyError: 'id'",
+        "InvoiceNotFound: 7",
         "connection refused, trying again\nthe order is gone",
         "order 4 was shipped twice\nconnection reset by peer",
         "connection refused\ngot 0, want 1",

@@ -28,9 +28,20 @@ fn counts(line: &str) -> Option<(u64, u64)> {
     }
 }
 
-/// What the summaries of unittest, pytest, Jest or Vitest count. `None` without one.
+/// Mocha has a line for each number.
+fn of_mocha(output: &str) -> Option<(u64, u64)> {
+    let is_first =
+        |line: &&str| line.split_once(" passing (").is_some_and(|it| it.0.trim().parse::<u32>().is_ok());
+    let summary = Vec::from_iter(output.lines().skip_while(|line| !is_first(line)).take(3)).join(" ");
+    (!summary.is_empty()).then(|| {
+        (sum_before(&summary, &["passing", "pending", "failing"]), sum_before(&summary, &["pending"]))
+    })
+}
+
+/// What the summaries of unittest, pytest, Jest, Mocha or Vitest count. `None` without one.
 pub(in crate::declared::commands) fn totals(output: &str) -> Option<CaseTotals> {
-    let sums = output.lines().filter_map(counts).reduce(|a, b| (a.0 + b.0, a.1 + b.1));
+    let sums =
+        output.lines().filter_map(counts).chain(of_mocha(output)).reduce(|a, b| (a.0 + b.0, a.1 + b.1));
     sums.map(|(all, skipped)| CaseTotals { evaluated: all.saturating_sub(skipped), skipped })
 }
 
@@ -48,6 +59,7 @@ mod tests {
             ("1 skipped in 61.20s (0:01:01)", Some((0, 1))),
             ("Test Suites: 1 passed, 1 total\nTests:       1 skipped, 2 passed, 3 total", Some((2, 1))),
             (" Test Files  1 failed (1)\n      Tests  1 failed | 2 passed (3)", Some((3, 0))),
+            ("  0 passing (7ms)\n  2 pending\n", Some((0, 2))),
             ("12 rows in 3 tables\nok  \tshop\t0.1s", None),
         ] {
             assert_eq!(totals(output).map(|it| (it.evaluated, it.skipped)), expected, "{output}");

@@ -1,0 +1,99 @@
+//! The traffic between one execution and the nodes. All times count from its start.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use squall_cluster::LinkPolicy;
+
+/// How a fault has shown on the test's connections to a node.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Harm {
+    /// They were refused, reset or closed.
+    Reset,
+    /// Their packets were dropped, or the node was paused.
+    Silence,
+    /// Their packets were slowed by these policies, to the node and back.
+    Slow([LinkPolicy; 2]),
+}
+
+/// What has happened between two looks at the link to one node.
+#[derive(Clone, Debug)]
+pub(super) struct Sample {
+    pub time: Range<Duration>,
+    pub node: usize,
+    /// The bytes that have reached the node.
+    pub requests: u64,
+    pub has_answer: bool,
+    pub harm: Option<Box<Harm>>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::declared::commands) struct Timeline {
+    /// In order, and only those in which something has happened.
+    pub(super) samples: Vec<Sample>,
+    /// By how much a runner's times and these may differ.
+    pub(super) margin: Duration,
+    /// The start by the wall clock of the test's host, since 1970.
+    pub(super) epoch: Duration,
+    pub length: Duration,
+    /// Whether there was traffic while a fault was active.
+    pub has_met_fault: bool,
+    /// Whether a connection was refused or reset, whatever the reason.
+    pub has_resets: bool,
+}
+
+/// What the network has done while one test case ran.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::declared::commands) struct Exposure {
+    pub has_traffic: bool,
+    pub has_answer: bool,
+    /// Whether a fault has touched a connection.
+    pub is_broken: bool,
+    /// Whether no answer has arrived since the last time that one did.
+    pub ends_broken: bool,
+    /// Whether that had happened earlier in the execution, which may still hold the dead connection.
+    pub follows_break: bool,
+}
+
+impl Timeline {
+    /// A runner's times as part of this execution. `None` if they lie outside it, and so are not of the real clock.
+    fn within(&self, span: &Range<Duration>) -> Option<Range<Duration>> {
+        let [start, end] = [span.start, span.end].map(|it| (it + self.margin).checked_sub(self.epoch));
+        let (start, end) = (start?.saturating_sub(2 * self.margin), end?);
+        (start <= end && end <= self.length + 2 * self.margin).then_some(start..end)
+    }
+
+    /// That of a case with these times by the wall clock, or of the whole execution.
+    pub fn exposure(&self, span: Option<&Range<Duration>>) -> Exposure {
+        let time = span.and_then(|it| self.within(it)).unwrap_or(Duration::ZERO..Duration::MAX);
+        let until_end = &self.samples[..self.samples.partition_point(|it| it.time.start <= time.end)];
+        let (before, during) = until_end.split_at(until_end.partition_point(|it| it.time.end < time.start));
+        let is_cut = |it: &&Sample| matches!(it.harm.as_deref(), Some(Harm::Reset | Harm::Silence));
+        let last_cut = during.iter().rfind(is_cut).map(|it| it.time.end);
+        Exposure {
+            has_traffic: !during.is_empty(),
+            has_answer: during.iter().any(|it| it.has_answer),
+            is_broken: during.iter().any(|it| it.harm.is_some()),
+            ends_broken: last_cut
+                .is_some_and(|cut| during.iter().all(|it| !it.has_answer || it.time.end < cut)),
+            follows_break: before.iter().any(|it| it.harm.is_some()),
+        }
+    }
+
+    /// The bytes of all its requests.
+    pub fn requests(&self) -> u64 {
+        self.samples.iter().map(|it| it.requests).sum()
+    }
+
+    /// How long the suite has taken to start, and the bytes of its requests until then. That is the end of the first of these
+    /// cases that has got an answer, which includes the shared fixtures; without times it is the first answer.
+    pub fn opening<'a>(&self, spans: impl Iterator<Item = &'a Range<Duration>>) -> Option<(Duration, u64)> {
+        let first = self.samples.iter().find(|it| it.has_answer)?.time.end;
+        let ends = spans.filter_map(|it| Some(self.within(it)?.end)).filter(|end| *end >= first);
+        let requests =
+            |end| self.samples.iter().filter(|it| it.time.end <= end).map(|it| it.requests).sum::<u64>();
+        // A case with most of the traffic is no fixture.
+        let end = ends.min().filter(|end| 2 * requests(*end) <= self.requests()).unwrap_or(first);
+        Some((end, requests(end)))
+    }
+}

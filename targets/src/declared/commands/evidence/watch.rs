@@ -1,0 +1,140 @@
+//! Records the timeline of an execution, by looking at the counters of its links.
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use squall_cluster::{LinkPolicy, Node};
+use squall_engine::described::{LinkReading, TestLinks, Timer};
+use squall_engine::{Deployment, Error};
+
+use super::outages::Disturbance;
+use super::timeline::{Harm, Sample, Timeline};
+
+/// The interval between looks doubles within these bounds while nothing happens.
+const INTERVALS: (Duration, Duration) = (Duration::from_micros(500), Duration::from_millis(16));
+/// The interval shortly before an outage, which must begin between two requests.
+const AIMING: Duration = Duration::from_micros(100);
+/// Runners round their times to milliseconds, and in real time their processes also wait for a processor.
+const VIRTUAL_MARGIN: Duration = Duration::from_millis(1);
+const REAL_MARGIN: Duration = Duration::from_millis(20);
+
+/// What was last seen of one node.
+struct Peer {
+    node: usize,
+    reading: LinkReading,
+    kills: u64,
+    /// Whether the execution has used it since it was last killed.
+    is_used: bool,
+}
+
+pub(in crate::declared::commands) struct Watcher<'a> {
+    on: &'a Deployment,
+    links: TestLinks<'a>,
+    peers: Vec<Peer>,
+    begun: Instant,
+    /// Whether this command also gets resets without any fault.
+    has_usual_resets: bool,
+    requests: u64,
+    timeline: Timeline,
+}
+
+impl<'a> Watcher<'a> {
+    pub fn new(on: &'a Deployment, links: TestLinks<'a>, host: &dyn Node, has_usual_resets: bool) -> Self {
+        let peer =
+            |&node: &usize| Peer { node, reading: links.read(node), kills: on.kills(node), is_used: false };
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64;
+        let offset = host.clock().map_or(0, |clock| clock.read().offset_nanos);
+        let timeline = Timeline {
+            margin: if host.has_virtual_time() { VIRTUAL_MARGIN } else { REAL_MARGIN },
+            epoch: Duration::from_nanos(now.saturating_add_signed(offset)),
+            ..Timeline::default()
+        };
+        let peers = links.nodes.iter().map(peer).collect();
+        Watcher { on, links, peers, begun: Instant::now(), has_usual_resets, requests: 0, timeline }
+    }
+
+    /// What faults have done to the connections to a node since the last look.
+    fn harm(&self, Peer { node, reading: old, kills, is_used }: &Peer, new: LinkReading) -> Option<Harm> {
+        let (has_fault, has_traffic) = (self.on.signals.has_fault(), new != *old);
+        let (is_held, was_killed) = (has_fault && !self.on.is_free(*node), self.on.kills(*node) != *kills);
+        let is_hindered = new.hindered > old.hindered;
+        if !self.on.was_harmed() {
+            None
+        } else if new.resets > old.resets && (has_fault || is_hindered || !self.has_usual_resets) {
+            Some(Harm::Reset)
+        } else if was_killed || is_held && !is_used && new.requests == old.requests && !is_hindered {
+            // The connections of a process that dies are closed in good order.
+            has_traffic.then_some(Harm::Reset)
+        } else if is_held {
+            // A request may wait for a paused node without any packet.
+            Some(Harm::Silence)
+        } else if is_hindered {
+            let policies = self.links.policies(*node);
+            let slow = policies.map(|LinkPolicy { delay, loss, rate_bytes, .. }| LinkPolicy {
+                delay,
+                loss,
+                rate_bytes,
+                ..LinkPolicy::default()
+            });
+            let is_cut =
+                policies.iter().any(|it| it.down || it.half_open) || slow.iter().all(LinkPolicy::is_clear);
+            Some(if is_cut { Harm::Silence } else { Harm::Slow(slow) })
+        } else {
+            None
+        }
+    }
+
+    /// Returns whether there was traffic.
+    fn look(&mut self) -> bool {
+        let readings = Vec::from_iter(self.peers.iter().map(|peer| self.links.read(peer.node)));
+        let (time, mut has_traffic) = (self.timeline.length..self.begun.elapsed(), false);
+        for (at, new) in readings.into_iter().enumerate() {
+            let harm = self.harm(&self.peers[at], new).map(Box::new);
+            let Peer { node, reading, kills, is_used } = &mut self.peers[at];
+            let old = std::mem::replace(reading, new);
+            let (requests, has_answer) = (new.requests - old.requests, new.answers > old.answers);
+            let is_alive =
+                std::mem::replace(kills, self.on.kills(*node)) == *kills && new.resets == old.resets;
+            *is_used = is_alive && (*is_used || requests > 0 || has_answer);
+            has_traffic |= new != old;
+            self.requests += requests;
+            self.timeline.has_resets |= new.resets > old.resets;
+            if new != old || harm.is_some() {
+                self.timeline.samples.push(Sample {
+                    time: time.clone(),
+                    node: *node,
+                    requests,
+                    has_answer,
+                    harm,
+                });
+            }
+        }
+        self.timeline.length = time.end;
+        self.timeline.has_met_fault |= has_traffic && self.on.signals.has_fault();
+        has_traffic
+    }
+
+    /// Watches and disturbs the execution. It returns only with an error.
+    pub async fn run(&mut self, disturbance: &mut Disturbance) -> Result<std::convert::Infallible, Error> {
+        let (mut timer, mut interval) = (Timer::new()?, INTERVALS.0);
+        let mut hold = disturbance.spared_until.map(|until| (until, self.on.signals.hold_faults()));
+        loop {
+            let (now, requests) = (self.timeline.length, self.requests);
+            hold.take_if(|((time, bytes), _)| now >= *time || requests >= *bytes);
+            if let Some(policies) = disturbance.advance(now, requests) {
+                self.links.disturb(&policies).await?;
+            }
+            timer
+                .sleep_until(Instant::now() + if disturbance.is_near(requests) { AIMING } else { interval })
+                .await;
+            interval = if self.look() { INTERVALS.0 } else { (interval * 2).min(INTERVALS.1) };
+        }
+    }
+
+    pub async fn finish(mut self, disturbance: &Disturbance) -> Result<Timeline, Error> {
+        self.look();
+        if disturbance.has_begun() {
+            self.links.disturb(&[]).await?;
+        }
+        Ok(self.timeline)
+    }
+}

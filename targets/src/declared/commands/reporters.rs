@@ -1,0 +1,91 @@
+//! Puts squall's reporters into the test runners that commands start on the clients' host.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use squall_cluster::{Exit, Node, Program};
+use squall_engine::Error;
+
+macro_rules! files {
+    ($($name:literal),*) => {
+        &[$(($name, include_str!(concat!("../../../../harness/reporters/", $name)))),*]
+    };
+}
+
+const FILES: &[(&str, &str)] = files!("go/exec.sh", "go/marks.pl", "node/jest.js", "node/lines.js", "node/mocha.js", "node/node-test.js", "node/package.json", "node/preload.js", "node/vitest-loader.js", "node/vitest.js", "prepare.sh", "python/_squall_cases/__init__.py", "python/_squall_cases/for_pytest.py", "python/_squall_cases/for_unittest.py", "python/_squall_cases/lines.py", "python/sitecustomize.py");
+/// Their place below the host's data directory.
+const FOLDER: &str = ".reporters";
+const LIMIT: Duration = Duration::from_secs(60);
+
+#[derive(Debug)]
+pub(super) struct Reporters {
+    folder: PathBuf,
+    /// What `prepare.sh` has printed.
+    variables: BTreeMap<String, String>,
+    /// The commands that have passed without any reporter.
+    silent: Mutex<BTreeSet<String>>,
+}
+
+impl Reporters {
+    /// Installs them for commands with the folder and the variables of `like`.
+    pub async fn install(host: &dyn Node, like: Program) -> Result<Reporters, Error> {
+        let folder = host.data_dir().join(FOLDER);
+        let folder = std::path::absolute(&folder).unwrap_or(folder);
+        let files = FILES.iter().map(|(name, text)| (Path::new(FOLDER).join(name), text.as_bytes().to_vec()));
+        let argv = vec!["/bin/sh".into(), folder.join("prepare.sh").into()];
+        let output = host.run(&Program { argv, files: files.collect(), ..like }, LIMIT).await?;
+        let [stdout, stderr] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+        if output.exit != Exit::Code(0) {
+            return Err(Error::Broken(format!(
+                "cannot prepare the test runners: {}: {}",
+                output.exit,
+                stderr.trim()
+            )));
+        }
+        let pairs = stdout.lines().filter_map(|line| line.split_once('='));
+        let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        Ok(Reporters { folder, variables, silent: Mutex::default() })
+    }
+
+    fn path(&self, below: &str) -> String {
+        self.folder.join(below).display().to_string()
+    }
+
+    /// Adds them to the variables of an execution. Returns the file that it reports to, unless its command has no use for one.
+    pub fn add_to(
+        &self,
+        env: &mut BTreeMap<String, String>,
+        command: &str,
+        execution: &str,
+    ) -> Option<String> {
+        env.extend(self.variables.clone());
+        if self.silent.lock().unwrap_or_else(PoisonError::into_inner).contains(command) {
+            return None;
+        }
+        let python = [Some(self.path("python")), env.remove("PYTHONPATH")].into_iter().flatten();
+        env.insert("PYTHONPATH".to_owned(), Vec::from_iter(python).join(":"));
+        let preload = self.path("node/preload.js").replace('\\', r"\\").replace('"', r#"\""#);
+        env.entry("NODE_OPTIONS".to_owned()).or_default().push_str(&format!(r#" --require "{preload}""#));
+        let file = self.path(&format!("{execution}.jsonl"));
+        env.insert("SQUALL_CASES".to_owned(), file.clone());
+        Some(file)
+    }
+
+    /// Reads and empties that file, which has secrets in the escapes of JSON.
+    pub async fn take(
+        &self,
+        host: &dyn Node,
+        file: &str,
+        command: &str,
+        has_passed: bool,
+    ) -> Result<String, Error> {
+        const TAKE: &str = r#"[ ! -e "$1" ] || { cat -- "$1" && : > "$1"; }"#;
+        let output = host.run(&Program::new("test", ["/bin/sh", "-c", TAKE, "sh", file]), LIMIT).await?;
+        if has_passed && output.stdout.is_empty() {
+            self.silent.lock().unwrap_or_else(PoisonError::into_inner).insert(command.to_owned());
+        }
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+}

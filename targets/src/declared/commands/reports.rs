@@ -1,0 +1,54 @@
+//! The files of JUnit XML that test commands write.
+
+use squall_cluster::Exit;
+
+use super::execute::Executor;
+use super::suite::{self, Case};
+
+/// Where Maven's projects and their modules have their reports.
+const OF_MAVEN: [&str; 3] =
+    ["target/*-reports/TEST-*.xml", "*/target/*-reports/TEST-*.xml", "*/*/target/*-reports/TEST-*.xml"];
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Report {
+    path: String,
+    /// Its time of modification in words and in seconds, which tells a new report from an old one with the same text. It is
+    /// empty in an image without `stat`.
+    written: String,
+    xml: String,
+}
+
+impl Report {
+    /// A file that cannot be read may have had a failure, so it is one.
+    pub fn cases(&self) -> Vec<Case> {
+        let seconds = self.written.split_whitespace().last().filter(|it| it.contains('.'));
+        suite::read_junit(&self.xml, seconds.and_then(|it| it.parse().ok())).unwrap_or_else(|why| {
+            vec![Case {
+                output: why,
+                ..Case::failed(&self.path, vec!["the report is no JUnit XML".to_owned()])
+            }]
+        })
+    }
+}
+
+impl Executor<'_> {
+    /// The files that the description's `reports` match now, by default those of Maven. `None` if they cannot be read.
+    pub(super) async fn reports(&self, node: usize) -> Option<Vec<Report>> {
+        const PRINT: &str = r#"IFS=; for pattern; do for f in $pattern; do
+            if [ -f "$f" ]; then printf '\0%s\0' "$f"; stat -c '%y %.6Y' -- "$f" 2>/dev/null; printf '\0'; cat -- "$f" || exit; fi
+        done; done"#;
+        let mut patterns = Vec::from_iter(self.test.reports.iter().map(|it| self.render_for(it, node)));
+        if patterns.is_empty() && self.test.concurrency() == 1 && self.test.runs_maven() {
+            patterns = OF_MAVEN.map(str::to_owned).into();
+        } else if patterns.is_empty() {
+            return Some(Vec::new());
+        }
+        let argv =
+            Vec::from_iter(["/bin/sh", "-c", PRINT, "sh"].into_iter().chain(patterns.iter().map(|it| &**it)));
+        let output = self.ask(node, &argv).await.ok().filter(|output| output.exit == Exit::Code(0))?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        let parts: Vec<&str> = text.split('\0').skip(1).collect();
+        let files = parts.as_chunks::<3>().0.iter().map(|report| report.map(str::to_owned));
+        Some(files.map(|[path, written, xml]| Report { path, written, xml }).collect())
+    }
+}

@@ -1,0 +1,98 @@
+//! The lines that squall's own reporters write from inside a test runner; see `harness/reporters`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use super::{Case, State, without_colours};
+
+#[derive(Deserialize)]
+struct Exception {
+    class: String,
+    message: String,
+    assertion: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Outcome {
+    Passed,
+    Skipped,
+    Failed,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Line {
+    Result {
+        name: String,
+        start: Option<f64>,
+        end: Option<f64>,
+        outcome: Outcome,
+        #[serde(default)]
+        errors: Vec<Exception>,
+        output: Option<String>,
+    },
+    /// The start or the end of a case whose result is in the runner's text.
+    Mark { mark: String, name: String, time: f64 },
+}
+
+pub(super) fn span(start: f64, end: f64) -> Option<Range<Duration>> {
+    Some(Duration::try_from_secs_f64(start).ok()?..Duration::try_from_secs_f64(end).ok()?)
+}
+
+fn words(name: &str) -> BTreeSet<&str> {
+    name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect()
+}
+
+/// The cases in `lines`, and those of the `printed` ones that they lack. A command may start a runner without a reporter too.
+pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) -> Vec<Case> {
+    let (mut cases, mut marks) = (Vec::new(), BTreeMap::<String, (f64, f64, i32)>::new());
+    // A kill can cut the last line.
+    for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
+        match serde_json::from_str(line) {
+            Ok(Line::Result { name, start, end, outcome, errors, output }) => {
+                let message = |it: &Exception| without_colours(&format!("{}: {}", it.class, it.message));
+                cases.push(Case {
+                    output: without_colours(&output.unwrap_or_default()),
+                    span: start.zip(end).and_then(|(start, end)| span(start, end)),
+                    is_assertion: errors.iter().map(|it| it.assertion).max(),
+                    ..match outcome {
+                        Outcome::Passed => Case::new(&name, State::Passed),
+                        Outcome::Skipped => Case::new(&name, State::Skipped),
+                        Outcome::Failed => Case::failed(&name, errors.iter().map(message).collect()),
+                    }
+                });
+            }
+            Ok(Line::Mark { mark, name, time }) => {
+                // Several packages may have a test of one name.
+                let (first, last, open) = marks.entry(name).or_insert((time, time, 0));
+                (*first, *last) = (first.min(time), last.max(time));
+                *open += if mark == "start" { 1 } else { -1 };
+            }
+            Err(_) => return printed,
+        }
+    }
+    for case in &mut printed {
+        if let Some(&(start, end, 0)) = marks.get(&case.name) {
+            case.span = span(start, end);
+        }
+    }
+    let is_failure = |case: &&Case| case.state == State::FAILED;
+    let failures =
+        Vec::from_iter(cases.iter().filter(is_failure).map(|it| (words(&it.name), it.messages.join("\n"))));
+    let is_reported = |case: &Case| {
+        let (name, gist) = (words(&case.name), case.gist());
+        let said = words(&gist);
+        failures.iter().any(|(its, text)| {
+            name.is_subset(its) || its.is_subset(&name) || !said.is_empty() && said.is_subset(&words(text))
+        })
+    };
+    printed.retain(|case| {
+        cases.is_empty() || marks.contains_key(&case.name) || is_failure(&case) && !is_reported(case)
+    });
+    cases.extend(printed);
+    cases
+}

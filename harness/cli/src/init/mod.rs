@@ -1,7 +1,10 @@
-//! `squall init`: writes a description, a CI workflow and a guide for coding agents into a project.
+//! `squall init`: writes descriptions, a workload, a CI workflow and a skill for coding agents into a project.
 
 mod description;
+mod project;
 mod runner;
+mod servers;
+mod workload;
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
@@ -14,61 +17,114 @@ use squall_reports::text::{inert, inert_lines};
 use crate::output::say;
 use crate::{Exit, Refused};
 use description::Stack;
-use runner::Runner;
+use project::Files;
+use runner::{Language, Runner};
+use workload::Workload;
 
 pub(crate) const NAME: &str = "init";
 pub(crate) const DESCRIPTION: &str = "squall.yaml";
 const GUIDE: &str = "SQUALL.md";
+const SKILL: &str = ".agents/skills/squall/SKILL.md";
+/// The libraries with which tests start servers of their own, as manifests name them.
+const OWN_SERVERS: [&str; 7] =
+    ["testcontainers", "dockertest", "h2", "zonky", "fakeredis", "miniredis", "pglite"];
 
 #[derive(Debug, Args)]
 struct InitArgs {
     /// The project's folder
     #[arg(value_name = "DIR", default_value = ".")]
     dir: PathBuf,
+    /// Run the project's databases from this machine's packages, even if it has a Compose file
+    #[arg(long)]
+    no_compose: bool,
 }
 
 pub(crate) fn command() -> clap::Command {
     InitArgs::augment_args(clap::Command::new(NAME))
-        .about("Set up squall in a project, from its Compose file and its tests; overwrites nothing")
+        .about("Set up squall in a project, from its services and its tests; overwrites nothing")
 }
 
 pub(crate) fn init(flags: &ArgMatches) -> anyhow::Result<Exit> {
-    let InitArgs { dir: given } = InitArgs::from_arg_matches(flags)?;
+    let InitArgs { dir: given, no_compose } = InitArgs::from_arg_matches(flags)?;
     let dir =
         given.canonicalize().ok().filter(|dir| dir.is_dir()).ok_or_else(|| {
             Refused(format!("{} is not a folder; name that of your project", given.display()))
         })?;
-    let (stack, runners) = (Stack::of(&dir), Runner::all_in(&dir));
-    say(&inert_lines(&stack.summary()));
-    say(&match &runners[..] {
-        [] => "Tests: none found; squall knows pytest, `npm test` and `go test`".to_owned(),
-        all => {
-            format!("Tests: `{}`", all.iter().map(|runner| runner.command).collect::<Vec<_>>().join("`, `"))
+    let files = Files::of(&dir);
+    let (stack, runners) = (Stack::of(&files, !no_compose)?, Runner::all_in(&files));
+    let is_described = description::is_described(&dir) && !files.has(DESCRIPTION);
+    if is_described && no_compose {
+        return Err(Refused::new(
+            "the Compose file has `x-squall`, which a new description would hide; leave out `--no-compose`",
+        )
+        .into());
+    }
+    introduce(&files, &stack, &runners);
+    let subject = if is_described { "." } else { DESCRIPTION };
+    let language = runners.first().map_or(Language::Python("python3".to_owned()), |it| it.language.clone());
+    let workload = Workload::of(&language, &files);
+    let mut texts = vec![workflow(&dir, &runners, subject)];
+    for (path, text) in [(GUIDE, include_str!("guide.md")), (SKILL, include_str!("SKILL.md"))] {
+        texts.push((dir.join(path), text.replace(&format!(" {DESCRIPTION}"), &format!(" {subject}"))));
+    }
+    let mut steps = Vec::from_iter(stack.missing().map(str::to_owned));
+    if is_described {
+        say("The Compose file has `x-squall`, so it stays the description. Tests go under `test` there.");
+    } else {
+        let folder = dir.join(workload::FOLDER);
+        texts.insert(0, (dir.join(DESCRIPTION), stack.with_suite(&files, &runners)));
+        texts.push((
+            dir.join(workload::DESCRIPTION),
+            stack.with_workload(&files, &runners, &workload.command),
+        ));
+        texts.extend(workload.files.iter().map(|(name, text)| (folder.join(name), text.clone())));
+        for (name, text) in workload.package() {
+            create(&folder.join("squall").join(name), text)
+                .with_context(|| format!("cannot write into {}", folder.display()))?;
         }
-    });
-    let (workflow_path, workflow) = workflow(&dir, &runners);
-    for (path, text) in [
-        (dir.join(DESCRIPTION), stack.description(&dir, &runners)),
-        (workflow_path, workflow),
-        (dir.join(GUIDE), include_str!("guide.md").to_owned()),
-    ] {
+    }
+    for (path, text) in texts {
         let is_new = create(&path, &text).with_context(|| format!("cannot write {}", path.display()))?;
         let shown = inert(&path.strip_prefix(&dir).unwrap_or(&path).to_string_lossy());
         say(&if is_new { format!("  wrote {shown}") } else { format!("  kept {shown}, which exists") });
     }
     let place = if given == Path::new(".") { "" } else { ", in the project's folder" };
-    let mut steps = Vec::from_iter(stack.missing().map(str::to_owned));
-    steps.extend(runners.iter().filter_map(|runner| runner.missing(&dir)));
+    steps.extend(runners.iter().filter_map(|runner| runner.missing(&files)));
     steps.extend([
-        format!("squall doctor {DESCRIPTION}               starts everything once, and says what is wrong"),
-        format!("squall run {DESCRIPTION}                  one run with faults"),
-        format!("squall hunt {DESCRIPTION} --keep-going    many runs in simulated time"),
+        format!("squall doctor {subject}               # starts everything once, and says what is wrong"),
+        format!("squall run {subject}                  # one run with faults"),
+        format!("squall hunt {subject} --keep-going    # many runs in simulated time"),
     ]);
     say(&format!("Next{place}:\n  {}", steps.join("\n  ")));
+    if !is_described {
+        let build = workload.build.map(|build| format!("{build}\n  ")).unwrap_or_default();
+        say(&format!(
+            "A workload finds far more than a suite. Fill in {}/{}, then:\n  {build}squall hunt {}",
+            workload::FOLDER,
+            workload.files[0].0,
+            workload::DESCRIPTION
+        ));
+    }
     say(&format!(
         "Add `store/` to .gitignore, put squall's repository into the workflow, and point AGENTS.md to {GUIDE}."
     ));
     Ok(Exit::Valid)
+}
+
+/// Says what was found.
+fn introduce(files: &Files, stack: &Stack, runners: &[Runner]) {
+    say(&inert_lines(&stack.summary()));
+    say(&match runners {
+        [] => "Tests: none found; squall knows those of Python, npm, Go, Maven and Gradle".to_owned(),
+        all => format!("Tests: `{}`", Vec::from_iter(all.iter().map(|it| &*it.command)).join("`, `")),
+    });
+    let words = servers::dependencies(files);
+    if let Some(library) = OWN_SERVERS.iter().find(|it| words.contains(**it)) {
+        say(&format!(
+            "Tests that use {library} start their own server, which no fault reaches. Make them connect to the address in a \
+             variable if it is set, and set it in `env` under `test`."
+        ));
+    }
 }
 
 /// Returns whether the file was missing. Anything of that name stays, even a broken link.
@@ -81,7 +137,7 @@ fn create(path: &Path, text: &str) -> io::Result<bool> {
 }
 
 /// The workflow and its place. GitHub reads only those at the top of a repository, which may have several projects.
-fn workflow(dir: &Path, runners: &[Runner]) -> (PathBuf, String) {
+fn workflow(dir: &Path, runners: &[Runner], subject: &str) -> (PathBuf, String) {
     let top = dir.ancestors().find(|folder| folder.join(".git").exists()).unwrap_or(dir);
     let below = dir.strip_prefix(top).unwrap_or(Path::new("")).to_string_lossy();
     let name = if below.is_empty() {
@@ -96,8 +152,10 @@ fn workflow(dir: &Path, runners: &[Runner]) -> (PathBuf, String) {
         false => format!("{indent}working-directory: {folder}\n"),
     };
     let step = |command: &str| format!("      - run: {command}\n{}", within("        "));
-    let setup: String =
-        runners.iter().flat_map(|runner| &runner.install).map(|command| step(command)).collect();
-    let text = include_str!("workflow.yml").replace("NAME", &name).replace("      # SETUP\n", &setup);
+    let setup: String = runners.iter().map(|runner| step(&runner.install)).collect();
+    let text = include_str!("workflow.yml")
+        .replace(DESCRIPTION, subject)
+        .replace("NAME", &name)
+        .replace("      # SETUP\n", &setup);
     (top.join(format!(".github/workflows/{name}.yml")), text + &within("          "))
 }

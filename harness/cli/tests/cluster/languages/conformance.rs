@@ -234,6 +234,21 @@ impl Suite {
             mistakes.extend([("promise", "true or false"), ("set", "not JSON"), ("error", "squall.Info")]);
             assert_eq!(self.act("fetch", ())["type"], "info");
         }
+        if language.name == "java" {
+            let answer = self.act("thread", ());
+            assert!(answer["type"] == "error" && answer.to_string().contains("Squall.always"), "{answer}");
+            // That process never answers again.
+            self.open_on("server");
+            for exception in ["sql", "unchecked", "wrapped", "cut"] {
+                assert_eq!(self.act("end", exception)["type"], "info", "{exception}");
+            }
+            mistakes.extend([
+                ("set", "not JSON"),
+                ("equals", "never equals"),
+                ("error", "squall.Info"),
+                ("future", "AssertionError"),
+            ]);
+        }
         for (mistake, says) in mistakes {
             let answer = self.act(mistake, ());
             let text = answer["error"].as_str().unwrap_or_default();

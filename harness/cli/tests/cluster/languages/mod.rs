@@ -1,4 +1,4 @@
-//! Workloads in Python, JavaScript and Go, and the projects that squall sets up for them.
+//! Workloads in Python, JavaScript, Go and Java, and the projects that squall sets up for them.
 
 mod conformance;
 mod projects;
@@ -27,7 +27,7 @@ struct Language {
     test: (&'static str, &'static str),
 }
 
-const LANGUAGES: [Language; 3] = [
+const LANGUAGES: [Language; 4] = [
     Language {
         name: "python",
         program: (PYTHON, "python3"),
@@ -48,6 +48,13 @@ const LANGUAGES: [Language; 3] = [
         build: "go build -o workload .",
         client: "./workload",
         test: ("go test -vet=off", "PASS"),
+    },
+    Language {
+        name: "java",
+        program: ("javac", "default-jdk-headless"),
+        build: r#"javac -J-XX:TieredStopAtLevel=1 -d classes -sourcepath "$PACKAGES/java" java/*.java"#,
+        client: "java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp classes workload.Client",
+        test: ("java -ea -cp classes workload.LibraryTest", "all passed"),
     },
 ];
 

@@ -1,0 +1,54 @@
+package squall;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** The request that a thread is serving. */
+final class Call {
+  private static final ThreadLocal<Call> CURRENT = new ThreadLocal<>();
+
+  /**
+   * A thread of the user's may work for any operation, so once one connects, no connection is known
+   * to be the first.
+   */
+  private static volatile boolean othersConnect;
+
+  final Map<String, Object> meta = Collections.synchronizedMap(new HashMap<>());
+  final List<String> violated = new ArrayList<>();
+
+  /** Whether the function has returned before in this program. */
+  final boolean hasWorked;
+
+  /** Whether the current attempt has made a connection already. */
+  boolean connected;
+
+  private Call(boolean hasWorked) {
+    this.hasWorked = hasWorked;
+  }
+
+  static Call begin(boolean hasWorked) {
+    CURRENT.set(new Call(hasWorked));
+    return CURRENT.get();
+  }
+
+  /** In a thread of the user's, this is a call that nobody reads. */
+  static Call current() {
+    Call call = CURRENT.get();
+    return call == null ? new Call(false) : call;
+  }
+
+  /** The current call, for a thread that is about to connect. */
+  static Call connecting() {
+    if (CURRENT.get() == null) {
+      othersConnect = true;
+    }
+    return current();
+  }
+
+  boolean mayHaveSent() {
+    return connected || othersConnect;
+  }
+}

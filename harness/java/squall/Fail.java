@@ -1,0 +1,18 @@
+package squall;
+
+/** The operation certainly had no effect. */
+public final class Fail extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  final boolean closed;
+
+  public Fail(String message) {
+    this(message, false);
+  }
+
+  /** With {@code closed}, the connection is unusable, and squall opens another. */
+  public Fail(String message, boolean closed) {
+    super(message);
+    this.closed = closed;
+  }
+}

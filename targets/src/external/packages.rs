@@ -1,7 +1,7 @@
-//! The packages for workloads in Python, JavaScript and Go, always in the version that matches this binary.
+//! The packages for workloads in Python, JavaScript, Go and Java, always in the version that matches this binary.
 //!
 //! Every client program gets a copy of the first two on its search paths, so it can import them however squall was
-//! installed. Go is compiled before squall starts, so its package lies in the user's project.
+//! installed. Go and Java are compiled before squall starts, so their packages lie in the user's project.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -27,6 +27,13 @@ const JAVASCRIPT: Package = package!("javascript":
 const GO: Package = package!("go":
     "assertions.go", "draw.go", "errors.go", "go.mod", "history.go", "model.go", "node.go", "output_linux.go",
     "output_other.go", "process.go", "protocol.go", "runner.go", "value.go", "workload.go"
+);
+const JAVA: Package = package!("java/squall":
+    "Assertions.java", "Call.java", "ClientProcess.java", "Command.java", "Conversion.java", "Draw.java",
+    "Errors.java", "Fail.java", "History.java", "Http.java", "Info.java", "JsonReader.java", "JsonWriter.java",
+    "Mistake.java", "Model.java", "Node.java", "Op.java", "Operation.java", "Origin.java", "Outcome.java",
+    "Output.java", "Progress.java", "Protocol.java", "Result.java", "Runner.java", "Span.java", "Squall.java",
+    "SquallException.java", "Value.java", "VerdictError.java", "Workload.java"
 );
 
 /// The name of each package, and of its folder.
@@ -60,12 +67,13 @@ pub(super) fn with_packages(env: &BTreeMap<String, String>, folder: &Path) -> BT
     env
 }
 
-/// The package that a new project needs beside its own `files`, because its manifest refers to the folder `squall`.
+/// The package that a new project needs beside its own `files`, because one of them refers to the folder `squall`.
 #[doc(hidden)]
 pub fn package_for(files: &[(&str, &str)]) -> Package {
     let needed = files.iter().find_map(|(name, text)| match *name {
         "go.mod" if text.contains("=> ./squall") => Some(GO),
         "package.json" if text.contains("file:squall") => Some(JAVASCRIPT),
+        _ if name.ends_with(".java") && text.contains("\nimport squall.") => Some(JAVA),
         _ => None,
     });
     needed.unwrap_or_default()
@@ -88,7 +96,7 @@ mod tests {
 
     #[test]
     fn every_file_of_a_package_is_embedded() {
-        for (folder, package) in [("javascript", JAVASCRIPT), ("go", GO)] {
+        for (folder, package) in [("javascript", JAVASCRIPT), ("go", GO), ("java/squall", JAVA)] {
             let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../harness").join(folder);
             let mut names: Vec<_> =
                 std::fs::read_dir(folder).unwrap().map(|it| it.unwrap().file_name()).collect();
@@ -97,5 +105,7 @@ mod tests {
         }
         let manifest = JAVASCRIPT.iter().find(|(name, _)| *name == "package.json").unwrap().1;
         assert!(manifest.contains(concat!(r#""version": ""#, env!("CARGO_PKG_VERSION"), '"')), "{manifest}");
+        let pom = include_str!("../../../harness/java/pom.xml");
+        assert!(pom.contains(concat!("<version>", env!("CARGO_PKG_VERSION"), "</version>")), "{pom}");
     }
 }

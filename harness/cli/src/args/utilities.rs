@@ -112,6 +112,7 @@ pub(crate) enum ClientLanguage {
     Go,
     Javascript,
     Typescript,
+    Java,
 }
 
 impl MoreNewTargetArgs {

@@ -44,6 +44,16 @@ const GO: Client = Client {
     build: Some("go build client.go"),
     test: "go test",
 };
+const JAVA: Client = Client {
+    files: &[
+        ("Client.java", include_str!("java/Client.java")),
+        ("CampaignTest.java", include_str!("java/CampaignTest.java")),
+        ("pom.xml", include_str!("java/pom.xml")),
+    ],
+    command: r#"[java, -ea, "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", -cp, target/classes, Client]"#,
+    build: Some("javac -d target/classes Client.java"),
+    test: "mvn test",
+};
 const JAVASCRIPT_TEST: (&str, &str) = ("campaign.test.js", include_str!("javascript/campaign.test.js"));
 const JAVASCRIPT: Client = Client {
     files: &[
@@ -104,6 +114,7 @@ pub(crate) fn new_target_with(args: &NewTargetArgs, more: &MoreNewTargetArgs) ->
         ClientLanguage::Go => GO,
         ClientLanguage::Javascript => JAVASCRIPT,
         ClientLanguage::Typescript => TYPESCRIPT,
+        ClientLanguage::Java => JAVA,
     };
     let filled_in = |text: &str| text.replace("NAME", name).replace(PYTHON.command, client.command);
     let texts: Vec<_> =

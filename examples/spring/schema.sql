@@ -1,0 +1,1 @@
+CREATE TABLE IF NOT EXISTS entries (transfer bigint, account int, amount int);

@@ -31,10 +31,11 @@ pub fn tests() -> Vec<Test> {
     let others = [
         clusters("the_javascript_skeleton_needs_no_installation", without_installation)
             .needs_program("node", "nodejs"),
-        Test::new("the_workloads_for_job_queues_are_short", workloads_are_short),
+        Test::new("the_workloads_of_examples_are_short", workloads_are_short),
         with_its_runner("javascript", "npm", "npm"),
         with_its_runner("typescript", "npm", "npm"),
         with_its_runner("go", "go", "golang-go"),
+        with_its_runner("java", "mvn", "maven"),
     ];
     queues
         .map(|test| test.needs_program("redis-server", "redis-server").nightly())
@@ -61,7 +62,7 @@ fn own_test(language: &str) {
     // With a list of packages, Go reuses a result unless it knows of a change.
     let test = test.replace("go test", "go test .");
     typed(home.path(), &format!("sed -i s/15s/5s/ db/campaign.yaml && {test} && {test}")).assert(0, "");
-    let breaks = r#"sed -i 's/^    store\[words\[1\]\] = .*/    pass/' db/server.py"#;
+    let breaks = r#"sed -i 's/^    store\[key\] = .*/    pass/' db/server.py"#;
     typed(home.path(), &format!("{breaks} && {test}")).assert(1, "INVALID");
 }
 
@@ -79,7 +80,9 @@ fn queue(name: &str, build: &str, bugs: &[&str]) {
 }
 
 fn workloads_are_short() {
-    for (file, limit) in [("bullmq/workload.js", 25), ("asynq/workload.go", 40)] {
+    for (file, limit) in
+        [("bullmq/workload.js", 25), ("asynq/workload.go", 40), ("spring/Transfers.java", 45)]
+    {
         let text = std::fs::read_to_string(root().join("examples").join(file)).expect("an example");
         assert!(text.lines().count() <= limit, "{file} has {} lines", text.lines().count());
     }

@@ -76,8 +76,15 @@ pub fn summary_with_figures(run: &RunResult, verdicts: &[Verdict]) -> String {
         run.outcome == RunOutcome::Error
             && (run.reason.contains(&**warning) || matches!(Warning::read(warning), Warning::Broke(_)))
     };
-    for warning in run.warnings.iter().filter(|warning| !told(warning)) {
+    // A few injections without effect are enough, or they would bury the other warnings.
+    let reasons = run.checks.values().flat_map(|it| squall_facts::Reason::all(&it.figures));
+    let idle = reasons.filter(|it| matches!(it, squall_facts::Reason::NoEffect { .. }));
+    let surplus = Vec::from_iter(idle.skip(3).map(|it| it.to_string()));
+    for warning in run.warnings.iter().filter(|it| !told(it) && !surplus.iter().any(|text| it.ends_with(text))) {
         line(&mut out, &format!("  warning: {}", inert(warning)));
+    }
+    if !surplus.is_empty() {
+        line(&mut out, &format!("  … and {} more without effect", surplus.len()));
     }
     if let Some(hash) = &run.hash {
         let repeats = !run.checks.contains_key(crate::internal::MAY_NOT_REPEAT);

@@ -30,7 +30,7 @@ const KINDS: [Kind; 7] = [
         port: 5432,
         drivers: "psycopg psycopg2 asyncpg pg8000 pg pgx pq postgres postgresql",
         schemes: "postgres(?:ql)?",
-        usual: ("DATABASE_URL", "postgresql://postgres@ADDRESS/postgres?sslmode=disable"),
+        usual: ("DATABASE_URL", "postgresql://postgres@ADDRESS/NAME?sslmode=disable"),
     },
     Kind {
         system: "mariadb",
@@ -38,7 +38,7 @@ const KINDS: [Kind; 7] = [
         port: 3306,
         drivers: "pymysql mysqlclient aiomysql mysql mysql2 mariadb",
         schemes: "mysql|mariadb",
-        usual: ("DATABASE_URL", "mysql://root@ADDRESS/mysql"),
+        usual: ("DATABASE_URL", "mysql://root@ADDRESS/NAME"),
     },
     Kind {
         system: "redis",
@@ -133,6 +133,10 @@ pub(super) fn dependencies(files: &Files) -> BTreeSet<String> {
         .collect()
 }
 
+fn main_database(all: &BTreeSet<String>) -> Option<&str> {
+    all.iter().take(NAMES_MAX).min_by_key(|it| !it.contains("test")).map(String::as_str)
+}
+
 fn is_aside(path: &str) -> bool {
     path.starts_with("squall")
         || ["example", "doc/", "docs/", "bench"].iter().any(|start| path.starts_with(start))
@@ -198,7 +202,9 @@ impl Server {
         }
         let port = port.unwrap_or(kind.port);
         if variables.is_empty() {
-            variables.insert(kind.usual.0.to_owned(), kind.usual.1.to_owned());
+            let database = main_database(&databases).unwrap_or(kind.role);
+            variables.insert(kind.usual.0.to_owned(), kind.usual.1.replace("NAME", database));
+            variables.extend((kind.system == POSTGRESQL).then(|| ("PGDATABASE".to_owned(), database.to_owned())));
         }
         variables
             .values_mut()
@@ -258,7 +264,7 @@ impl Server {
             .into_iter()
             .find(|it| files.has(it))?;
         let database =
-            self.databases.iter().min_by_key(|it| !it.contains("test")).map_or("postgres", |it| it);
+            main_database(&self.databases).unwrap_or("postgres");
         (self.kind.system == POSTGRESQL).then(|| format!("psql -v ON_ERROR_STOP=1 -d {database} -f {file}"))
     }
 }

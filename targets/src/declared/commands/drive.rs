@@ -154,21 +154,27 @@ impl<'a> Driver<'a> {
         idle.pop().filter(|_| are_all_idle).map_or(Ok(paces), Err)
     }
 
+    /// A wrong answer counts if the next try passes, which shows that the test is set up rightly.
     async fn first_execution(&self, command: &TestCommand) -> Result<(Execution, Duration), Error> {
-        let end = Instant::now() + WARMING;
+        let (end, mut wrong) = (Instant::now() + WARMING, None);
         loop {
             let begun = Instant::now();
             let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
             let Some(error) = first::failure(&command.name, &execution) else {
-                self.judge_driver(command, &execution);
+                wrong.iter().chain([&execution]).for_each(|it| self.judge_driver(command, it));
                 return Ok((execution, begun.elapsed()));
             };
-            let is_last = execution.cause() != Some(Cause::Outage) || Instant::now() >= end;
-            self.ledger.record(&command.name, &execution, is_last);
-            if is_last {
-                return Err(error);
+            match execution.cause() {
+                Some(Cause::WrongAnswer) if wrong.is_none() => wrong = Some(execution),
+                Some(Cause::Outage) if Instant::now() < end => {
+                    self.ledger.record(&command.name, &execution, false);
+                    tokio::time::sleep(WARMING / 10).await;
+                }
+                _ => {
+                    wrong.iter().chain([&execution]).for_each(|it| self.ledger.record(&command.name, it, true));
+                    return Err(wrong.and_then(|it| first::failure(&command.name, &it)).unwrap_or(error));
+                }
             }
-            tokio::time::sleep(WARMING / 10).await;
         }
     }
 

@@ -61,6 +61,8 @@ pub(super) struct Execution {
     pub has_failed_cases: bool,
     /// Its operation, if it is in the history.
     pub invoked: Option<Event>,
+    /// Whether the description itself says that it has a wrong answer.
+    pub is_declared_wrong: bool,
     /// The node on which it ran, or whose placeholders it had.
     pub node: usize,
     /// Its traffic, if the network has seen it and its causes depend on it.
@@ -77,7 +79,7 @@ impl Execution {
             whole: String::new(),
             cases: Vec::new(),
             has_failed_cases: false,
-            node: 0,
+            is_declared_wrong: false, node: 0,
             timeline: None,
         }
     }

@@ -51,7 +51,9 @@ pub(super) fn quoted(execution: &Execution) -> String {
 pub(super) fn failure(name: &str, execution: &Execution) -> Option<Error> {
     let is_of_test = match execution.cause()? {
         Cause::Excused => false,
-        Cause::WrongAnswer => is_unanswered(execution),
+        Cause::WrongAnswer if execution.is_declared_wrong => false,
+        // A project's suite was not written for this description, and fails assertions if it is set up wrongly.
+        Cause::WrongAnswer => is_unanswered(execution) || execution.cases.iter().any(|it| it.span.is_some()),
         Cause::Outage | Cause::Unclear => true,
     };
     let details = if execution.output.lines().count() > 2 { quoted(execution) } else { String::new() };

@@ -273,8 +273,8 @@ impl Judge {
         if let [first, rest @ ..] = cases {
             let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
             self.properties.warn(format!(
-                "{UNTESTED}an assertion of “{first}”{more} around outages, because it also fails if only the test's own \
-                 requests are held back; if it must hold even then, add its message to `wrong_answer`"
+                "{UNTESTED}an assertion of “{first}”{more} around outages, because an outage of the test's own \
+                 connections is enough to fail it; if it must hold even then, add its message to `wrong_answer`"
             ));
         }
     }

@@ -102,7 +102,9 @@ impl Reader {
             let is_outside = is_suite && !has_failure && !self.rules.has_exit_codes();
             case.is_assertion =
                 case.is_assertion.or((is_outside && Sign::of(case) == Sign::Assertion).then_some(false));
-            let cause = self.rules.cause(&case.messages, exit).or_else(|| match &execution.timeline {
+            let declared = self.rules.cause(&case.messages, exit);
+execution.is_declared_wrong |= declared == Some(Cause::WrongAnswer);
+let cause = declared.or_else(|| match &execution.timeline {
                 Some(it) => weigh(Sign::of(case), it.exposure(case.span.as_ref()), traces.may_have_leftovers),
                 None => Some(Sign::of(case).cause()),
             });

@@ -20,7 +20,9 @@ const NEAR: u64 = 2048;
 #[derive(Clone, Copy, Debug)]
 pub(in crate::declared::commands) struct Outage {
     /// The bytes of requests before it. Unlike a time, they mark the same place in each execution.
-    after: u64,
+    pub after: u64,
+    /// When it was first and last seen.
+    seen: (Duration, Duration),
     lasts: Duration,
     node: usize,
     harm: Harm,
@@ -35,6 +37,14 @@ pub(in crate::declared::commands) enum Shift {
 }
 
 impl Outage {
+    pub fn time(&self) -> std::ops::Range<Duration> {
+        self.seen.0..self.seen.1
+    }
+
+    pub fn moved(self, to: impl FnOnce(u64) -> u64) -> Outage {
+        Outage { after: to(self.after), ..self }
+    }
+
     pub fn is_reset(&self) -> bool {
         self.harm == Harm::Reset
     }
@@ -53,15 +63,16 @@ impl Outage {
 }
 
 impl Timeline {
-    /// Its outages in order. `scale` is the share of its requests that were the execution's own.
-    pub fn outages(&self, shift: Shift, scale: f64) -> Vec<Outage> {
+    /// Its outages in order.
+    pub fn outages(&self, shift: Shift) -> Vec<Outage> {
         let (mut all, mut open) =
-            (Vec::<Outage>::new(), BTreeMap::<usize, (usize, Duration, Duration)>::new());
+            (Vec::<Outage>::new(), BTreeMap::<usize, (usize, Duration)>::new());
         // The bytes so far, and the time and the bytes of the last look with requests.
         let (mut sent, mut last) = (0_u64, (Duration::ZERO, 0_u64));
         for sample in &self.samples {
             let (harm, now) = (sample.harm.as_deref().copied(), sample.time.end);
-            if let Some(&(at, begin, end)) = open.get(&sample.node) {
+            if let Some(&(at, begin)) = open.get(&sample.node) {
+let end = all[at].seen.1;
                 let is_slow = matches!(all[at].harm, Harm::Slow(_));
                 if if is_slow { now > end + SLOW_GAP } else { sample.has_answer } {
                     all[at].lasts = end - begin + ((now - end) / 2).clamp(OVERHANG.0, OVERHANG.1);
@@ -69,7 +80,7 @@ impl Timeline {
                 }
             }
             if let Some(harm) = harm {
-                let (at, begin, end) = open.entry(sample.node).or_insert_with(|| {
+                let (at, begin) = open.entry(sample.node).or_insert_with(|| {
                     // An outage begins once a request has passed its mark, so the middle of one allows for other lengths.
                     let after = match shift {
                         Shift::None => sent - (last.1 / 2).min(8),
@@ -77,14 +88,14 @@ impl Timeline {
                         Shift::Later => sent + (sample.requests / 2).max(1),
                     };
                     all.push(Outage {
-                        after: (after as f64 * scale) as u64,
+                        after, seen: (sample.time.start, now),
                         lasts: Duration::ZERO,
                         node: sample.node,
                         harm,
                     });
-                    (all.len() - 1, last.0, now)
+                    (all.len() - 1, last.0)
                 });
-                (*end, all[*at].lasts) = (now, now - *begin + OVERHANG.1);
+                (all[*at].seen.1, all[*at].lasts) = (now, now - *begin + OVERHANG.1);
                 if harm == Harm::Reset && all[*at].harm == Harm::Silence {
                     all[*at].harm = harm;
                 }

@@ -57,7 +57,7 @@ pub(in crate::declared::commands) struct Exposure {
 
 impl Timeline {
     /// A runner's times as part of this execution. `None` if they lie outside it, and so are not of the real clock.
-    fn within(&self, span: &Range<Duration>) -> Option<Range<Duration>> {
+    pub fn within(&self, span: &Range<Duration>) -> Option<Range<Duration>> {
         let [start, end] = [span.start, span.end].map(|it| (it + self.margin).checked_sub(self.epoch));
         let (start, end) = (start?.saturating_sub(2 * self.margin), end?);
         (start <= end && end <= self.length + 2 * self.margin).then_some(start..end)
@@ -83,6 +83,12 @@ impl Timeline {
     /// The bytes of all its requests.
     pub fn requests(&self) -> u64 {
         self.samples.iter().map(|it| it.requests).sum()
+    }
+
+    /// Those before a time of the wall clock.
+    pub fn requests_before(&self, time: Duration) -> Option<u64> {
+        let time = time.checked_sub(self.epoch)?;
+        Some(self.samples.iter().take_while(|it| it.time.end <= time).map(|it| it.requests).sum())
     }
 
     /// How long the suite has taken to start, and the bytes of its requests until then. That is the end of the first of these

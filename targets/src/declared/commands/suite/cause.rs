@@ -76,9 +76,10 @@ const NO_CONNECTION: &str = "connection refused|connection reset|connection clos
     no such host|name resolution|name or service not known|could not resolve host|service unavailable|bad gateway|\
     code = unavailable|statuscode.unavailable|server has gone away|is starting up|is shutting down|in recovery mode|\
     not yet accepting connections|loading the dataset in memory|clusterdown|no leader|leader changed|\
+    conn closed|invalid connection|connection already closed|link failure|an i/o error occurred while sending|\
     maxretriesperrequest|max retries per request|max retries exceeded";
 /// These count only as whole words: `InvoiceNotFound` contains one.
-const ERROR_CODES: [&str; 9] = [
+const ERROR_CODES: [&str; 12] = ["eof", "eoferror", "eofexception",
     "econnrefused",
     "econnreset",
     "econnaborted",
@@ -91,6 +92,7 @@ const ERROR_CODES: [&str; 9] = [
 ];
 const NO_ANSWER: &str = "timed out|timeouterror|timeoutexception|timeoutexpired|timeoutfailure|timelimitexceeded|\
     i/o timeout|timeout exceeded|timeout expired|timeout of |timeout reading|timeout waiting|timeout >|connecttimeout|\
+    pooltimeout|read timeout|\
     readtimeout|gateway timeout|gateway time-out|deadline exceeded|deadline_exceeded|cancelledbyparent";
 /// An assertion about time may fail because a fault has delayed the answer.
 const WAITING: &str = "timeout|deadline|monotonic|time.time|function time>|date.now|elapsed|never|within|eventually|\
@@ -99,6 +101,13 @@ const WAITING: &str = "timeout|deadline|monotonic|time.time|function time>|date.
 const SUSPICIOUS: &str = "twice|duplicate|mismatch|wrong|inconsisten|corrupt|violat|missing|stale";
 /// The HTTP statuses of a server that cannot reach what is behind it.
 const GATEWAY_STATUSES: [&str; 3] = ["502", "503", "504"];
+
+/// Whether a comparison has got the error of a connection, where it expected a value or another error.
+fn has_got_outage(text: &str) -> bool {
+    let got = text.rsplit_once(", got ").or(text.rsplit_once(" but got ")).map(|(_, got)| got);
+    let got = got.filter(|it| !it.starts_with(|c: char| c.is_numeric() || "[{".contains(c)) && !it.contains("got "));
+    got.is_some_and(|got| shown_by(got, None) == Sign::Outage)
+}
 
 /// `by_class` says whether it is an assertion, if that is known.
 fn shown_by(message: &str, by_class: Option<bool>) -> Sign {
@@ -110,7 +119,7 @@ fn shown_by(message: &str, by_class: Option<bool>) -> Sign {
     let compares = has_word(&["want", "wanted"])
         || has_word(&["expected"]) && has_word(&["got", "but", "actual", "received"]);
     let sounds_like_one = has(ASSERTIONS) || text.starts_with("assert ") || compares;
-    let is_assertion = by_class.unwrap_or(sounds_like_one) && !has(ABOUT_ERRORS);
+    let is_assertion = by_class.unwrap_or(sounds_like_one) && !has(ABOUT_ERRORS) && !has_got_outage(&text);
     let is_http = has("status|response|http");
     let is_outage = has(NO_CONNECTION) || has(NO_ANSWER) || has_word(&ERROR_CODES);
     let is_gateway = has_word(&GATEWAY_STATUSES);

@@ -56,6 +56,7 @@ fn only_a_failure_with_one_kind_of_sign_has_a_cause() {
         "curl: (7) Failed to connect to db port 80",
         "psql: error: connection to server failed: Connection refused\n\tIs the server running?",
         "Error: connect ECONNREFUSED\n    at connect (node:net:1:2) {\n  errno: -111\n}\n\nNode.js v20.1.0",
+        "expected lock: not obtained, got EOF",
         "Received unexpected error: context deadline exceeded",
         "assert 503 == 200\n + where 503 = <Response [503]>.status_code",
         &traceback("assert fetch() == 1", "TimeoutError: timed out"),

@@ -69,7 +69,7 @@ jobs:
           - systems --shard 2/2
           - generated
           - exhaustive fuzz
-          - simulation disk formats
+          - simulation disk formats reporters
           - packages
           - arm
     steps:

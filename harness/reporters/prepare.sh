@@ -13,5 +13,44 @@ prepare_go() {
   printf '%s\n' "GOFLAGS=-exec=$here/go/exec.sh ${GOFLAGS:-}"
 }
 
+# FOLDER PATH…: links those paths into the folder that exist and are not there yet.
+link_into() {
+  folder=$1
+  shift
+  for path; do
+    shift
+    if [ -e "$path" ] && [ ! -e "$folder/${path##*/}" ]; then set -- "$@" "$path"; fi
+  done
+  [ $# = 0 ] || ln -s "$@" "$folder"
+}
+
+prepare_maven() {
+  # The wrapper looks in HOME, but Java takes the home from the user database.
+  link_into "$HOME" "$SQUALL_USER_HOME/.m2"
+  case $SQUALL_USER_HOME in
+    *[[:space:]]*) home=$HOME ;;
+    *) home=$SQUALL_USER_HOME ;;
+  esac
+  # Every version of `mvn` reads this file, while MAVEN_ARGS needs 3.9.
+  [ -e "$HOME/.mavenrc" ] || printf '%s\n' ". '$here/maven/mavenrc.sh'" >"$HOME/.mavenrc"
+  printf '%s\n' "SQUALL_MAVEN_RC=$SQUALL_USER_HOME/.mavenrc" "SQUALL_MAVEN_HOME=$home"
+}
+
+prepare_gradle() {
+  theirs=${GRADLE_USER_HOME:-$SQUALL_USER_HOME/.gradle}
+  case $theirs in /*) ;; *) theirs=$PWD/$theirs ;; esac
+  ours=$here/gradle/home
+  mkdir -p "$ours/init.d" "$ours/daemon" || return
+  link_into "$ours" "$theirs"/*
+  link_into "$ours/init.d" "$theirs"/init.d/* "$here/gradle/squall.gradle"
+  # A daemon would run the tests outside the command's processes, and the configuration cache would skip the init script.
+  options="-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false -Dorg.gradle.unsafe.configuration-cache=false"
+  # `mavenLocal()` is found through the home.
+  printf '%s\n' "GRADLE_USER_HOME=$ours" "GRADLE_OPTS=$options \"-Duser.home=$SQUALL_USER_HOME\" ${GRADLE_OPTS:-}"
+}
+
 if has go && has perl; then prepare_go; fi
+: "${SQUALL_USER_HOME:=$HOME}"
+if [ "$SQUALL_USER_HOME" != "$HOME" ] && [ -d "$SQUALL_USER_HOME/.m2" ]; then prepare_maven; fi
+if has gradle || [ -e gradlew ] || [ -d "${GRADLE_USER_HOME:-$SQUALL_USER_HOME/.gradle}" ]; then prepare_gradle; fi
 exit 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import time
 import traceback
 from collections.abc import Iterator
@@ -84,8 +85,9 @@ def message_of(error: BaseException) -> str:
             frame, _ = list(traceback.walk_tb(error.__traceback__))[-1]
             source = traceback.extract_tb(error.__traceback__, -1)[0].line or ""
             is_rewritten = "@pytest_ar" in frame.f_globals
-            if source.startswith(("assert ", "assert(")) and not is_rewritten:
-                text = f"{text}\n{source[:200]}".lstrip()
+            statement = re.search(r"(?:^|[:;] *)(assert\b.*)", source)
+            if statement and not is_rewritten:
+                text = f"{text}\n{statement[1][:200]}".lstrip()
     return text
 
 

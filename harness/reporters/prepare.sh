@@ -51,6 +51,6 @@ prepare_gradle() {
 
 if has go && has perl; then prepare_go; fi
 : "${SQUALL_USER_HOME:=$HOME}"
-if [ "$SQUALL_USER_HOME" != "$HOME" ] && [ -d "$SQUALL_USER_HOME/.m2" ]; then prepare_maven; fi
+if [ "${SQUALL_USER_HOME%/}" != "${HOME%/}" ] && [ -d "$SQUALL_USER_HOME/.m2" ]; then prepare_maven; fi
 if has gradle || [ -e gradlew ] || [ -d "${GRADLE_USER_HOME:-$SQUALL_USER_HOME/.gradle}" ]; then prepare_gradle; fi
 exit 0

@@ -170,14 +170,34 @@ def server_for_tests(dice: Dice, project: Project) -> str:
 
 def add_commands(dice: Dice, project: Project) -> None:
     report = dice.pick(
-        "report", "plain*3 tap*3 junit*3 junit-file*3 words*3 code*3 unittest"
+        "report",
+        "plain*3 tap*3 junit*3 junit-file*3 words*3 code*3 unittest*2 node-test",
     )
     test = project.top["test"] = {
         "env": {"STORE_SERVER": server_for_tests(dice, project)}
     }
+    if report in ("unittest", "node-test"):
+        if (
+            dice["form"] == "roles"
+            and dice["apps"] in ("0", "1")
+            and dice.one_in("publish", 3)
+        ):
+            project.roles.get("app", project.roles["db"])["publish"] = {"client": 7777}
+            test["env"]["STORE_SERVER"] = "127.0.0.1:7777"
+        if dice.one_in("test-setup", 3):
+            test["setup"] = ["/bin/mkdir", "/tmp/books"]
+            test["env"]["STORE_BOOKS"] = "/tmp/books"
+    if report == "node-test":
+        project.programs.add("suite.js")
+        test |= {"workload": ["node", "suite.js"], "pause": "1s"}
+        return
     if report == "unittest":
         project.programs.add("suite.py")
         test["workload"] = [*PYTHON, "suite.py"]
+        if dice.one_in("reporter", 2):
+            test["workload"].remove("-S")
+            if dice.one_in("swallows", 2):
+                test["env"]["STORE_SWALLOWS"] = "yes"
         if dice.one_in("subtests", 2):
             test["env"]["STORE_SUBTESTS"] = "yes"
         if dice.one_in("quiet", 2):

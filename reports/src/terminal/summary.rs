@@ -77,10 +77,9 @@ pub fn summary_with_figures(run: &RunResult, verdicts: &[Verdict]) -> String {
             && (run.reason.contains(&**warning) || matches!(Warning::read(warning), Warning::Broke(_)))
     };
     // A few injections without effect are enough, or they would bury the other warnings.
-    let reasons = run.checks.values().flat_map(|it| squall_facts::Reason::all(&it.figures));
-    let idle = reasons.filter(|it| matches!(it, squall_facts::Reason::NoEffect { .. }));
-    let surplus = Vec::from_iter(idle.skip(3).map(|it| it.to_string()));
-    for warning in run.warnings.iter().filter(|it| !told(it) && !surplus.iter().any(|text| it.ends_with(text))) {
+    let is_idle = |it: &&String| it.starts_with("vacuity: `") && it.ends_with(" had no effect");
+    let surplus = Vec::from_iter(run.warnings.iter().filter(is_idle).skip(3));
+    for warning in run.warnings.iter().filter(|it| !told(it) && !surplus.contains(it)) {
         line(&mut out, &format!("  warning: {}", inert(warning)));
     }
     if !surplus.is_empty() {

@@ -204,7 +204,8 @@ impl Server {
         if variables.is_empty() {
             let database = main_database(&databases).unwrap_or(kind.role);
             variables.insert(kind.usual.0.to_owned(), kind.usual.1.replace("NAME", database));
-            variables.extend((kind.system == POSTGRESQL).then(|| ("PGDATABASE".to_owned(), database.to_owned())));
+            variables
+                .extend((kind.system == POSTGRESQL).then(|| ("PGDATABASE".to_owned(), database.to_owned())));
         }
         variables
             .values_mut()
@@ -263,8 +264,7 @@ impl Server {
         let file = ["schema.sql", "db/schema.sql", "sql/schema.sql", "db/structure.sql"]
             .into_iter()
             .find(|it| files.has(it))?;
-        let database =
-            main_database(&self.databases).unwrap_or("postgres");
+        let database = main_database(&self.databases).unwrap_or("postgres");
         (self.kind.system == POSTGRESQL).then(|| format!("psql -v ON_ERROR_STOP=1 -d {database} -f {file}"))
     }
 }

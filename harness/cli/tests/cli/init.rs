@@ -93,7 +93,7 @@ fn what_is_missing_is_said_and_cannot_pass() {
     let refused = "services: {app: {image: app, privileged: true}}";
     for (files, next, error) in [
         (
-            &[("package.json", PACKAGE)][..],
+            &[("package.json", &*PACKAGE.replace("ioredis", "express"))][..],
             "under `roles` in squall.yaml\n  npm install",
             "`roles` is empty; write",
         ),
@@ -109,4 +109,65 @@ fn what_is_missing_is_said_and_cannot_pass() {
     assert!(said(&dir, &["init"]).1.contains("Tests: none found"));
     let (exit, text) = said(&dir, &["run", "squall.yaml", "--check"]);
     assert!(exit == 0 && text.contains("health"), "{text}");
+}
+
+#[test]
+fn drivers_and_addresses_become_roles_without_their_passwords() {
+    let settings = "TEST_DB=postgresql+psycopg://shop:Tiger55abc@localhost:5433/shop_test?password=Tiger55abc\r\n\
+                    LIVE_DB=postgres://boss:Tiger55abc@db.example.test/live\r\n";
+    let dir = project(&[
+        ("requirements.txt", "psycopg\nredis\ntestcontainers\n# pymysql\n"),
+        (".env", settings),
+        ("alembic.ini", ""),
+        ("tests/test_shop.py", ""),
+    ]);
+    let (_, text) = said(&dir, &["init"]);
+    assert!(
+        text.contains("Services: postgresql, redis, from") && text.contains("use testcontainers"),
+        "{text}"
+    );
+    for name in ["squall.yaml", "squall-workload.yaml"] {
+        let text = read(&dir, name);
+        let url = r#"TEST_DB: "postgresql+psycopg://shop@localhost:5433/shop_test""#;
+        for part in [
+            url,
+            "publish: {client: 5433}",
+            "--superuser -- shop\n",
+            "-- shop_test\n",
+            "setup: alembic upgrade head",
+        ] {
+            assert!(text.contains(part), "`{part}` in {text}");
+        }
+        assert!(["Tiger", "boss", "LIVE"].iter().all(|word| !text.contains(word)), "{text}");
+        let (exit, text) = said(&dir, &["run", name, "--check"]);
+        assert_eq!(exit, 0, "{text}");
+    }
+}
+
+#[test]
+fn maven_and_gradle_are_found_and_a_workbench_is_skipped() {
+    let compose =
+        format!("{COMPOSE}  dev: {{build: ., command: bash}}\n  web: {{image: web, ports: ['80:80']}}\n");
+    for (file, command) in [("pom.xml", "mvn test"), ("build.gradle.kts", "./gradlew test")] {
+        let dir = project(&[
+            ("compose.yaml", &compose),
+            (file, ""),
+            ("gradlew", ""),
+            ("a/src/test/kotlin/A.kt", ""),
+        ]);
+        assert_eq!(said(&dir, &["init"]).0, 0);
+        assert!(read(&dir, "squall.yaml").contains(&format!("workload: {command}\n")));
+        for name in ["squall.yaml", "squall-workload.yaml"] {
+            let (exit, text) = said(&dir, &["run", name, "--check"]);
+            assert!(exit == 0 && read(&dir, name).contains(r#""dev": {x-squall: {skip: true}}"#), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_compose_file_with_a_test_stays_the_description() {
+    let dir = project(&[("compose.yaml", &format!("{COMPOSE}x-squall: {{test: {{finally: 'false'}}}}\n"))]);
+    assert!(said(&dir, &["init"]).1.contains("squall run . "));
+    let (exit, text) = said(&dir, &["run", ".", "--check"]);
+    assert!(exit == 0 && text.contains("commands"), "{text}");
 }

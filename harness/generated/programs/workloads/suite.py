@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-ACKNOWLEDGED = Path("/tmp/acknowledged")
+ACKNOWLEDGED = Path(os.environ.get("STORE_BOOKS", "/tmp"), "acknowledged")
 SETTINGS = Path(__file__).with_name("bug.conf").read_text().split()
 
 
@@ -28,6 +28,14 @@ class Tickets(unittest.TestCase):
         with self.subTest(shop=1) if has_subtests else contextlib.nullcontext():
             if os.environ.get("STORE_CARELESS") != "checks-nothing":
                 self.assertEqual(found, expected)
+
+    def test_the_shop_is_open(self) -> None:
+        """Like a library that swallows errors, so that an outage fails an assertion."""
+        if "STORE_SWALLOWS" in os.environ:
+            host, port = os.environ["STORE_SERVER"].rsplit(":", 1)
+            with socket.socket() as link:
+                link.settimeout(2)
+                self.expect(link.connect_ex((host, int(port))), 0)
 
     def test_a_ticket_is_booked(self) -> None:
         ticket = int.from_bytes(os.urandom(6), "little")

@@ -171,7 +171,10 @@ impl<'a> Driver<'a> {
                     tokio::time::sleep(WARMING / 10).await;
                 }
                 _ => {
-                    wrong.iter().chain([&execution]).for_each(|it| self.ledger.record(&command.name, it, true));
+                    wrong
+                        .iter()
+                        .chain([&execution])
+                        .for_each(|it| self.ledger.record(&command.name, it, true));
                     return Err(wrong.and_then(|it| first::failure(&command.name, &it)).unwrap_or(error));
                 }
             }

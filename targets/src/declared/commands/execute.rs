@@ -79,7 +79,8 @@ impl Execution {
             whole: String::new(),
             cases: Vec::new(),
             has_failed_cases: false,
-            is_declared_wrong: false, node: 0,
+            is_declared_wrong: false,
+            node: 0,
             timeline: None,
         }
     }
@@ -241,9 +242,9 @@ impl<'a> Executor<'a> {
         Ok(host.run(&program, self.test.timeout()).await?)
     }
 
-    /// Installs the reporters, if the commands run beside the nodes.
+    /// Installs the reporters, if the commands run beside the nodes. Providers that do not see their traffic do not confine them either.
     pub async fn install_reporters(&mut self) -> Result<(), Error> {
-        if self.test.on.is_none() {
+        if self.test.on.is_none() && TestLinks::of(&self.on, None).is_some() {
             let (like, host) = self.program(&CommandOf::default(), self.nodes()[0])?;
             self.reporters = Some(Reporters::install(host, like).await?);
         }

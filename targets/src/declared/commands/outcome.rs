@@ -103,8 +103,8 @@ impl Reader {
             case.is_assertion =
                 case.is_assertion.or((is_outside && Sign::of(case) == Sign::Assertion).then_some(false));
             let declared = self.rules.cause(&case.messages, exit);
-execution.is_declared_wrong |= declared == Some(Cause::WrongAnswer);
-let cause = declared.or_else(|| match &execution.timeline {
+            execution.is_declared_wrong |= declared == Some(Cause::WrongAnswer);
+            let cause = declared.or_else(|| match &execution.timeline {
                 Some(it) => weigh(Sign::of(case), it.exposure(case.span.as_ref()), traces.may_have_leftovers),
                 None => Some(Sign::of(case).cause()),
             });

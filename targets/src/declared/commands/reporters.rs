@@ -14,7 +14,26 @@ macro_rules! files {
     };
 }
 
-const FILES: &[(&str, &str)] = files!("go/exec.sh", "go/marks.pl", "node/jest.js", "node/lines.js", "node/mocha.js", "node/node-test.js", "node/package.json", "node/preload.js", "node/vitest-loader.js", "node/vitest.js", "prepare.sh", "python/_squall_cases/__init__.py", "python/_squall_cases/for_pytest.py", "python/_squall_cases/for_unittest.py", "python/_squall_cases/lines.py", "python/sitecustomize.py");
+const FILES: &[(&str, &str)] = files!(
+    "go/exec.sh",
+    "go/marks.pl",
+    "gradle/squall.gradle",
+    "maven/mavenrc.sh",
+    "node/jest.js",
+    "node/lines.js",
+    "node/mocha.js",
+    "node/node-test.js",
+    "node/package.json",
+    "node/preload.js",
+    "node/vitest-loader.js",
+    "node/vitest.js",
+    "prepare.sh",
+    "python/_squall_cases/__init__.py",
+    "python/_squall_cases/for_pytest.py",
+    "python/_squall_cases/for_unittest.py",
+    "python/_squall_cases/lines.py",
+    "python/sitecustomize.py"
+);
 /// Their place below the host's data directory.
 const FOLDER: &str = ".reporters";
 const LIMIT: Duration = Duration::from_secs(60);

@@ -26,9 +26,18 @@ test.operation("add", { value: (draw) => draw.unique }, async (node, op) => {
 test.final("audit", async (node, history) => {
   const items = await load(node);
   const stored = new Set(items.map(Number));
-  always("nothing is stored twice", stored.size === items.length, `${items.length - stored.size} copies`);
+  always(
+    "nothing is stored twice",
+    stored.size === items.length,
+    `${items.length - stored.size} copies`,
+  );
   for (const op of history.of("add", "ok")) {
-    always("nothing is lost", stored.has(Number(op.value)), `item ${op.value}`, [op]);
+    always(
+      "nothing is lost",
+      stored.has(Number(op.value)),
+      `item ${op.value}`,
+      [op],
+    );
   }
 });
 

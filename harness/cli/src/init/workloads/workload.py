@@ -22,7 +22,11 @@ def add(node: squall.Node, op: squall.Op) -> None:
 def audit(node: squall.Node, history: squall.History) -> None:
     items = load(node)
     stored = set(items)
-    squall.always("nothing is stored twice", len(stored) == len(items), f"{len(items) - len(stored)} copies")
+    squall.always(
+        "nothing is stored twice",
+        len(stored) == len(items),
+        f"{len(items) - len(stored)} copies",
+    )
     for op in history.of("add", "ok"):
         squall.always("nothing is lost", op.value in stored, f"item {op.value}", [op])
 

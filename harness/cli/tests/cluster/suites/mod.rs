@@ -1,8 +1,10 @@
 //! Existing test suites and Antithesis harnesses as tests, and the defaults for applications.
 
+mod evidence;
 mod failures;
 mod folder;
 mod harness;
+mod initialized;
 mod load;
 mod runners;
 
@@ -61,6 +63,36 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_slow_application_gets_a_load_that_it_sustains", load::is_sustained)
             .needs_program(PYTHON, "python3"),
     ];
+    let with_redis = |test: Test| test.needs_program("redis-server", "redis-server");
+    let with_python = [
+        Test::new(
+            "an_assertion_that_outages_alone_fail_convicts_nobody",
+            evidence::outages_alone_convict_nobody,
+        ),
+        Test::new("a_case_that_survives_outages_convicts_in_a_simulation", || {
+            evidence::a_case_that_survives_outages_convicts("simulated")
+        }),
+        clusters("a_case_that_survives_outages_convicts_on_local", || {
+            evidence::a_case_that_survives_outages_convicts("local")
+        })
+        .nightly(),
+        Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
+        Test::new(
+            "the_first_execution_of_a_suite_is_judged_at_once",
+            evidence::the_first_execution_is_judged_at_once,
+        ),
+        Test::new("faults_wait_for_the_slow_fixture_of_a_suite", evidence::faults_wait_for_a_slow_fixture),
+        with_redis(clusters("every_command_of_init_works", initialized::every_command_works)).nightly(),
+        with_redis(Test::new(
+            "an_empty_workload_of_init_builds_and_cannot_pass",
+            initialized::an_empty_workload_builds_and_cannot_pass,
+        ))
+        .needs_program("node", "nodejs")
+        .needs_program("go", "golang")
+        .needs_program("javac", "default-jdk-headless")
+        .nightly(),
+    ];
+    tests.extend(with_python.map(|test| test.needs_program(PYTHON, "python3")));
     tests.extend(on_both(
         "pytest_runs",
         "pytest",

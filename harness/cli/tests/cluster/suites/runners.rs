@@ -61,7 +61,12 @@ pub fn npm(provider: &str) {
         });
         test("adds", () => assert.strictEqual(1 + 1, 2));"#;
     let package = r#"{"scripts": {"test": "node --test"}}"#;
-    check(provider, "npm test", ["asks", "adds"], &[("package.json", package), ("test/db.test.js", suite)]);
+    check(
+        provider,
+        "npm test",
+        ["test/db.test.js > asks", "test/db.test.js > adds"],
+        &[("package.json", package), ("test/db.test.js", suite)],
+    );
 }
 
 pub fn go(provider: &str) {

@@ -45,19 +45,32 @@ struct Repetition {
 /// Whether this case has not passed. A runner that names only its failures may not have reached it after any of them.
 fn fails_in(case: &Case, all: &[Case]) -> bool {
     let is_named = all.iter().any(|it| it.name == case.name);
-    all.iter().any(|it| if is_named { it.name == case.name && it.state != State::Passed } else { it.state.cause().is_some() })
+    all.iter().any(|it| {
+        if is_named { it.name == case.name && it.state != State::Passed } else { it.state.cause().is_some() }
+    })
 }
 
 impl<'a> Lab<'a> {
     pub fn new(executor: &'a Executor<'a>, convicted: Vec<Case>) -> Self {
-        Lab { executor, left: REPETITIONS_MAX, fragile: Vec::new(), convicted, contested: Vec::new(), clean: None, is_tidy: false }
+        Lab {
+            executor,
+            left: REPETITIONS_MAX,
+            fragile: Vec::new(),
+            convicted,
+            contested: Vec::new(),
+            clean: None,
+            is_tidy: false,
+        }
     }
 
     /// `None` if the run is stopped.
     async fn run(&mut self, step: &Step, disturbance: &mut Disturbance) -> Result<Option<Execution>, Error> {
         let on = &self.executor.on;
         let nth = REPETITIONS_MAX - self.left;
-        on.set_awaited(Some(format!("experiment {nth} of at most {REPETITIONS_MAX}: `{}` with its outages alone", step.command.name)));
+        on.set_awaited(Some(format!(
+            "experiment {nth} of at most {REPETITIONS_MAX}: `{}` with its outages alone",
+            step.command.name
+        )));
         let execution = tokio::select! {
             biased;
             () = on.stop.stopped() => None,
@@ -80,7 +93,13 @@ impl<'a> Lab<'a> {
     }
 
     /// `None` if there can be no more repetitions.
-    async fn repeat(&mut self, doubt: &Doubt, case: &Case, shift: Shift, as_resets: bool) -> Result<Option<Repetition>, Error> {
+    async fn repeat(
+        &mut self,
+        doubt: &Doubt,
+        case: &Case,
+        shift: Shift,
+        as_resets: bool,
+    ) -> Result<Option<Repetition>, Error> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
         self.left = left;
         let Some(clean) = self.clean_up(&doubt.own).await? else {
@@ -91,7 +110,8 @@ impl<'a> Lab<'a> {
         for (step, case) in doubt.earlier.iter().map(|it| (it, None)).chain([(&doubt.own, Some(case))]) {
             let outages = step.outages(case, shift, &clean, self.executor.test.concurrency() == 1);
             seen.holds_requests = !outages.iter().all(Outage::is_reset);
-            let mut disturbance = Disturbance::of(outages.into_iter().map(|it| if as_resets { it.as_reset() } else { it }));
+            let mut disturbance =
+                Disturbance::of(outages.into_iter().map(|it| if as_resets { it.as_reset() } else { it }));
             let Some(execution) = self.run(step, &mut disturbance).await? else { return Ok(None) };
             seen.has_outage |= disturbance.has_begun();
             seen.earlier = std::mem::replace(&mut seen.own, execution.cases);
@@ -102,7 +122,8 @@ impl<'a> Lab<'a> {
     /// Whether passing in all repetitions would show that this failure was a wrong answer.
     fn can_convict(&self, doubt: &Doubt, case: &Case) -> bool {
         let seen = doubt.own.exposure(case);
-        let has_class = case.is_assertion.is_some() || case.messages.iter().any(|it| it.starts_with("AssertionError"));
+        let has_class =
+            case.is_assertion.is_some() || case.messages.iter().any(|it| it.starts_with("AssertionError"));
         // In real time an outage may miss its request, and then only the message would speak against the system.
         let is_exact = self.executor.on.nodes[doubt.own.node].has_virtual_time();
         Sign::of(case) == Sign::Assertion && (!seen.is_broken || has_class || is_exact)
@@ -123,9 +144,14 @@ impl<'a> Lab<'a> {
             earlier.retain(|it| !fails_in(it, &seen.earlier));
             has_outage |= seen.has_outage;
             // Where an outage alone makes any assertion fail, it may have done so here.
-            is_suspect &= !fails_in(case, &seen.own) && !seen.own.iter().any(|it| it.is_doubted && Sign::of(it) == Sign::Assertion);
+            is_suspect &= !fails_in(case, &seen.own)
+                && !seen.own.iter().any(|it| it.is_doubted && Sign::of(it) == Sign::Assertion);
             let is_of_outage = |it: &Case| it.is_doubted || it.state.cause() == Some(Cause::Outage);
-            let Some(twin) = seen.own.into_iter().chain(seen.earlier).find(|it| is_of_outage(it) && are_alike(it, case)) else { continue };
+            let Some(twin) =
+                seen.own.into_iter().chain(seen.earlier).find(|it| is_of_outage(it) && are_alike(it, case))
+            else {
+                continue;
+            };
             // A request that was held back can still arrive after its retry, which is a fault of its own.
             let is_contested = seen.holds_requests
                 && doubt.own.exposure(case).is_broken
@@ -133,7 +159,8 @@ impl<'a> Lab<'a> {
             if is_contested { &mut self.contested } else { &mut self.fragile }.push(twin);
             return Ok(());
         }
-        self.convicted.extend((is_suspect && has_outage && own.is_empty() && earlier.is_empty()).then(|| case.clone()));
+        self.convicted
+            .extend((is_suspect && has_outage && own.is_empty() && earlier.is_empty()).then(|| case.clone()));
         Ok(())
     }
 }

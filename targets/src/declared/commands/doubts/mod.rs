@@ -88,7 +88,9 @@ impl Doubts {
         for case in &execution.cases {
             match case.state.cause() {
                 Some(Cause::WrongAnswer) => remember(&mut known.convicted, case),
-                Some(Cause::Outage) if Sign::of(case) == Sign::Error && !own.exposure(case).has_answer => remember(&mut known.unanswered, case),
+                Some(Cause::Outage) if Sign::of(case) == Sign::Error && !own.exposure(case).has_answer => {
+                    remember(&mut known.unanswered, case)
+                }
                 _ => {}
             }
         }
@@ -96,7 +98,8 @@ impl Doubts {
         if execution.is_cut_short() || execution.ended == Ended::Passed {
             known.cut_short = execution.is_cut_short().then(|| own.clone());
         }
-        let is_doubted = execution.cause() == Some(Cause::Unclear) && execution.cases.iter().any(|it| it.is_doubted);
+        let is_doubted =
+            execution.cause() == Some(Cause::Unclear) && execution.cases.iter().any(|it| it.is_doubted);
         let waits = is_doubted && known.waiting.len() < KEPT_MAX;
         if waits {
             known.waiting.push(Doubt { execution: execution.clone(), own, earlier });
@@ -115,12 +118,15 @@ impl Doubts {
         let (mut lab, mut excused) = (Lab::new(executor, convicted), Vec::new());
         // An error without a message of its own may stand for any failure.
         let is_explained = |own: &Step, case: &Case| {
-            own.follows_failed_clean_up(case) || own.exposure(case).is_broken && !case.gist().is_empty() && is_among(case, &unanswered)
+            own.follows_failed_clean_up(case)
+                || own.exposure(case).is_broken && !case.gist().is_empty() && is_among(case, &unanswered)
         };
         let mut open = Vec::from_iter(waiting.iter().flat_map(|it| it.open().map(move |case| (it, case))));
         open.retain(|(doubt, case)| !is_explained(&doubt.own, case));
         // An assertion that has failed alone is the most likely to decide the verdict.
-        open.sort_by_key(|(doubt, case)| (Sign::of(case) != Sign::Assertion, doubt.own.outages_before(case).count()));
+        open.sort_by_key(|(doubt, case)| {
+            (Sign::of(case) != Sign::Assertion, doubt.own.outages_before(case).count())
+        });
         for (doubt, case) in open {
             lab.examine(doubt, case).await?;
         }
@@ -128,7 +134,12 @@ impl Doubts {
             doubt.close(Cause::WrongAnswer, |case| is_among(case, &lab.convicted));
             let own = doubt.own.clone();
             let is_excused = |case: &Case| is_explained(&own, case) || is_among(case, &lab.fragile);
-            excused.extend(doubt.open().filter(|it| Sign::of(it) == Sign::Assertion && is_excused(it)).map(|it| it.name.clone()));
+            excused.extend(
+                doubt
+                    .open()
+                    .filter(|it| Sign::of(it) == Sign::Assertion && is_excused(it))
+                    .map(|it| it.name.clone()),
+            );
             doubt.close(Cause::Outage, is_excused);
         }
         excused.sort();

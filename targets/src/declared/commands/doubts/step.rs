@@ -9,7 +9,8 @@ use crate::declared::commands::plan::{Kind, TestCommand};
 use crate::declared::commands::suite::{Case, Cause, State};
 
 /// How the reporters name the clean-up after a case.
-const CLEAN_UPS: [&str; 5] = [" (teardown)", "\"after each\" hook", "\"after all\" hook", "tearDownClass (", "tearDownModule ("];
+const CLEAN_UPS: [&str; 5] =
+    [" (teardown)", "\"after each\" hook", "\"after all\" hook", "tearDownClass (", "tearDownModule ("];
 
 #[derive(Clone)]
 pub(super) struct Step {
@@ -27,7 +28,9 @@ fn start(case: &Case) -> Option<Duration> {
 impl Step {
     pub fn of(command: &TestCommand, execution: &Execution) -> Option<Step> {
         let timeline = execution.timeline.clone()?;
-        let mut cases = Vec::from_iter(execution.cases.iter().map(|it| Case { span: it.span.clone(), ..Case::new(&it.name, it.state) }));
+        let mut cases = Vec::from_iter(
+            execution.cases.iter().map(|it| Case { span: it.span.clone(), ..Case::new(&it.name, it.state) }),
+        );
         cases.sort_by_key(start);
         let command = TestCommand { kind: Kind::Control, ..command.clone() };
         Some(Step { command, node: execution.node, timeline, cases: cases.into() })
@@ -45,14 +48,19 @@ impl Step {
 
     /// Whether an outage has failed a clean-up before this case, which then began with other data than it assumes.
     pub fn follows_failed_clean_up(&self, case: &Case) -> bool {
-        let is_clean_up = |it: &Case| it.span.is_some() && start(it) < start(case) && CLEAN_UPS.iter().any(|name| it.name.contains(name));
+        let is_clean_up = |it: &Case| {
+            it.span.is_some()
+                && start(it) < start(case)
+                && CLEAN_UPS.iter().any(|name| it.name.contains(name))
+        };
         self.outages_before(case).any(is_clean_up)
     }
 
     /// The last row of failed cases that has an outage, until the start of `case` or else of all.
     pub fn last_failures(&self, case: Option<&Case>) -> &[Case] {
         let before = self.cases.partition_point(|it| case.is_none_or(|case| start(it) <= start(case)));
-        let mut rows = self.cases[..before].rsplit(|it| it.state == State::Passed && self.exposure(it).has_answer);
+        let mut rows =
+            self.cases[..before].rsplit(|it| it.state == State::Passed && self.exposure(it).has_answer);
         rows.find(|row| row.iter().any(|it| it.state.cause() == Some(Cause::Outage))).unwrap_or_default()
     }
 
@@ -67,16 +75,25 @@ impl Step {
         }
         let nearest = || {
             let broken = case.filter(|it| self.exposure(it).is_broken);
-            let from = self.timeline.within(self.last_failures(case).first().or(broken)?.span.as_ref()?)?.start;
-            let until = case.map_or(Some(Duration::MAX), |it| Some(self.timeline.within(it.span.as_ref()?)?.end))?;
+            let from =
+                self.timeline.within(self.last_failures(case).first().or(broken)?.span.as_ref()?)?.start;
+            let until =
+                case.map_or(Some(Duration::MAX), |it| Some(self.timeline.within(it.span.as_ref()?)?.end))?;
             // A case may also fail on the connection that the outage before it has broken.
             let first = all.iter().position(|it| it.time().end >= from && it.time().start <= until);
             let first = first.or(all.iter().rposition(|it| it.time().start <= until))?;
-            let (own, usual) = self.cases.iter().rev().find_map(|it| {
-                let own = self.timeline.requests_before(start(it)?).filter(|own| *own <= all[first].after)?;
-                let twin = clean.cases.iter().find(|other| other.name == it.name)?;
-                Some((own, clean.timeline.requests_before(start(twin)?)?))
-            }).filter(|_| first > 0).unwrap_or_default();
+            let (own, usual) = self
+                .cases
+                .iter()
+                .rev()
+                .find_map(|it| {
+                    let own =
+                        self.timeline.requests_before(start(it)?).filter(|own| *own <= all[first].after)?;
+                    let twin = clean.cases.iter().find(|other| other.name == it.name)?;
+                    Some((own, clean.timeline.requests_before(start(twin)?)?))
+                })
+                .filter(|_| first > 0)
+                .unwrap_or_default();
             let kept = all[first..].iter().filter(|it| it.time().start <= until);
             Some(kept.map(|it| it.moved(|after| (after + usual).saturating_sub(own))).collect())
         };

@@ -65,14 +65,13 @@ impl Outage {
 impl Timeline {
     /// Its outages in order.
     pub fn outages(&self, shift: Shift) -> Vec<Outage> {
-        let (mut all, mut open) =
-            (Vec::<Outage>::new(), BTreeMap::<usize, (usize, Duration)>::new());
+        let (mut all, mut open) = (Vec::<Outage>::new(), BTreeMap::<usize, (usize, Duration)>::new());
         // The bytes so far, and the time and the bytes of the last look with requests.
         let (mut sent, mut last) = (0_u64, (Duration::ZERO, 0_u64));
         for sample in &self.samples {
             let (harm, now) = (sample.harm.as_deref().copied(), sample.time.end);
             if let Some(&(at, begin)) = open.get(&sample.node) {
-let end = all[at].seen.1;
+                let end = all[at].seen.1;
                 let is_slow = matches!(all[at].harm, Harm::Slow(_));
                 if if is_slow { now > end + SLOW_GAP } else { sample.has_answer } {
                     all[at].lasts = end - begin + ((now - end) / 2).clamp(OVERHANG.0, OVERHANG.1);
@@ -88,7 +87,8 @@ let end = all[at].seen.1;
                         Shift::Later => sent + (sample.requests / 2).max(1),
                     };
                     all.push(Outage {
-                        after, seen: (sample.time.start, now),
+                        after,
+                        seen: (sample.time.start, now),
                         lasts: Duration::ZERO,
                         node: sample.node,
                         harm,

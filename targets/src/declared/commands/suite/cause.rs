@@ -79,7 +79,10 @@ const NO_CONNECTION: &str = "connection refused|connection reset|connection clos
     conn closed|invalid connection|connection already closed|link failure|an i/o error occurred while sending|\
     maxretriesperrequest|max retries per request|max retries exceeded";
 /// These count only as whole words: `InvoiceNotFound` contains one.
-const ERROR_CODES: [&str; 12] = ["eof", "eoferror", "eofexception",
+const ERROR_CODES: [&str; 12] = [
+    "eof",
+    "eoferror",
+    "eofexception",
     "econnrefused",
     "econnreset",
     "econnaborted",
@@ -105,7 +108,8 @@ const GATEWAY_STATUSES: [&str; 3] = ["502", "503", "504"];
 /// Whether a comparison has got the error of a connection, where it expected a value or another error.
 fn has_got_outage(text: &str) -> bool {
     let got = text.rsplit_once(", got ").or(text.rsplit_once(" but got ")).map(|(_, got)| got);
-    let got = got.filter(|it| !it.starts_with(|c: char| c.is_numeric() || "[{".contains(c)) && !it.contains("got "));
+    let got = got
+        .filter(|it| !it.starts_with(|c: char| c.is_numeric() || "[{".contains(c)) && !it.contains("got "));
     got.is_some_and(|got| shown_by(got, None) == Sign::Outage)
 }
 

@@ -1,0 +1,74 @@
+//! Failures of a real runner are judged by their connections and by experiment.
+
+use super::{PYTHON, Project, expect};
+
+const KILL: &str = "time_limit: 3s\nschedule: {at: 500ms, for: 1s, fault: kill}";
+
+/// Runs a class of `test_list.py` against a server with this bug. `keys` go under `test`.
+#[track_caller]
+fn run(provider: &str, [class, bug, keys]: [&str; 3], faults: &str, code: i32, texts: &[&str]) -> String {
+    let target = format!(
+        "name: t\ntest: {{workload: {{suite: [{PYTHON}, -m, unittest, test_list.{class}]}}, pause: 200ms, {keys}}}\n\
+         roles:\n  db:\n    command: [{PYTHON}, -S, '{{dir}}/server.py', {bug}]\n    ports: {{a: 7000}}\n    \
+         publish: {{a: 7777}}\n    ready: {{port: a}}\n"
+    );
+    let files = [
+        ("target.yaml", &*target),
+        ("server.py", include_str!("server.py")),
+        ("test_list.py", include_str!("test_list.py")),
+    ];
+    let project = Project::new(&files);
+    expect(&mut project.campaign(provider, &format!("targets: [target.yaml]\n{faults}")), code, texts).stderr
+}
+
+pub fn outages_alone_convict_nobody() {
+    for class in ["Swallows", "Leaves"] {
+        let warning = format!("not tested: an assertion of “test_list.{class}.test_adds” around outages");
+        run("simulated", [class, "none", ""], KILL, 0, &[&warning]);
+    }
+    run("simulated", ["Swallows", "none", "wrong_answer: None !="], KILL, 1, &["with a wrong answer"]);
+}
+
+pub fn a_case_that_survives_outages_convicts(provider: &str) {
+    let faults =
+        "time_limit: 3s\nschedule: {at: 0s, for: 3s, fault: {lost-reply: {share: 0.6, contains: '+'}}}";
+    run(
+        provider,
+        ["Retries", "repeats", ""],
+        faults,
+        1,
+        &["a wrong answer in “test_list.Retries.test_adds”"],
+    );
+    run(provider, ["Retries", "none", ""], faults, 0, &[]);
+}
+
+pub fn lost_data_never_passes() {
+    run("simulated", ["Raises", "forgets", ""], KILL, 2, &["cannot tell", "InvoiceNotFound"]);
+    run(
+        "simulated",
+        ["Hangs", "forgets", "timeout: 5s"],
+        KILL,
+        1,
+        &["a wrong answer in “test_list.Hangs.test_1_keeps”"],
+    );
+}
+
+pub fn the_first_execution_is_judged_at_once() {
+    let first =
+        |class, keys, code, texts: &[&str]| run("simulated", [class, "none", keys], KILL, code, texts);
+    first("Alone", "", 255, &["passes without sending anything", "an embedded database"]);
+    first("Missing", "", 255, &["fails before any fault", "no attribute 'Missing'", "It reached no node"]);
+    first("NeedsData", "", 255, &["fails before any fault", "0 != 1", "`env` and `setup`"]);
+    let setup = format!("setup: [{PYTHON}, -c, 'import test_list as t; t.ask(t.item())']");
+    first("NeedsData", &setup, 0, &[]);
+    first("NeedsData", "setup: 'echo no schema; false'", 255, &["the test's set-up", "no schema"]);
+}
+
+pub fn faults_wait_for_a_slow_fixture() {
+    let faults = "time_limit: 30s\nfaults: [kill]\ntiming: {on: 500ms, off: 2s, min: 500ms, max: 3s}";
+    let said = run("simulated", ["StartsSlowly", "none", ""], faults, 0, &[]);
+    assert!(
+        said.lines().any(|line| line.contains("test_2_adds_more: ") && line.contains("outage")),
+        "{said}"
+    );
+}

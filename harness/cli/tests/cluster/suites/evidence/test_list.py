@@ -1,0 +1,97 @@
+"""Each class is a suite in one of the styles that people write."""
+
+import contextlib
+import os
+import socket
+import time
+import unittest
+
+
+def ask(request):
+    with socket.create_connection(("localhost", 7777), 5) as peer:
+        peer.sendall(request.encode())
+        return int(peer.recv(99))
+
+
+def patiently(request):
+    while True:
+        with contextlib.suppress(OSError, ValueError):
+            return ask(request)
+        time.sleep(0.1)
+
+
+def item():
+    return "+" + os.urandom(8).hex()
+
+
+class Swallows(unittest.TestCase):
+    def test_adds(self):
+        before, after = ask("?"), None
+        time.sleep(1)
+        with contextlib.suppress(OSError):
+            after = ask(item())
+        self.assertEqual(after, before + 1)
+
+
+class Leaves(unittest.TestCase):
+    def test_adds(self):
+        try:
+            self.assertEqual(ask(item()), 1)
+            time.sleep(1)
+        finally:
+            ask("-")
+
+
+class Retries(unittest.TestCase):
+    def test_adds(self):
+        before = patiently("?")
+        time.sleep(0.2)
+        self.assertEqual(patiently(item()), before + 1)
+
+
+class InvoiceNotFound(Exception):
+    pass
+
+
+class Raises(unittest.TestCase):
+    def test_keeps(self):
+        patiently(item())
+        time.sleep(1)
+        if patiently("?") == 0:
+            raise InvoiceNotFound("expected an invoice, but got none")
+
+
+class Hangs(unittest.TestCase):
+    def test_1_keeps(self):
+        ask(item())
+        time.sleep(3)
+        self.assertGreater(ask("?"), 0)
+
+    def test_2_waits(self):
+        time.sleep(0 if ask("?") else 99)
+
+
+class StartsSlowly(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        for _ in range(80):
+            ask("?")
+            time.sleep(0.1)
+
+    def test_1_adds(self):
+        self.assertGreater(ask(item()), 0)
+
+    def test_2_adds_more(self):
+        for _ in range(20):
+            self.assertGreater(ask(item()), 0)
+            time.sleep(0.05)
+
+
+class NeedsData(unittest.TestCase):
+    def test_has_one(self):
+        self.assertEqual(ask("?"), 1)
+
+
+class Alone(unittest.TestCase):
+    def test_adds(self):
+        self.assertEqual(1 + 1, 2)

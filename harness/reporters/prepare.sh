@@ -45,8 +45,7 @@ prepare_gradle() {
   link_into "$ours/init.d" "$theirs"/init.d/* "$here/gradle/squall.gradle"
   # A daemon would run the tests outside the command's processes, and the configuration cache would skip the init script.
   options="-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false -Dorg.gradle.unsafe.configuration-cache=false"
-  # `mavenLocal()` is found through the home.
-  printf '%s\n' "GRADLE_USER_HOME=$ours" "GRADLE_OPTS=$options \"-Duser.home=$SQUALL_USER_HOME\" ${GRADLE_OPTS:-}"
+  printf '%s\n' "GRADLE_USER_HOME=$ours" "GRADLE_OPTS=$options ${GRADLE_OPTS:-}"
 }
 
 if has go && has perl; then prepare_go; fi

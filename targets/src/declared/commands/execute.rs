@@ -17,7 +17,7 @@ use super::outcome::{Reader, Traces, first_words};
 use super::plan::{Kind, TestCommand};
 use super::reporters::Reporters;
 use super::settings::TestOf;
-use super::suite::{Case, Cause};
+use super::suite::{Case, Cause, without_colours};
 use super::toolchain;
 use crate::declared::excerpt::{end_of, last_chars};
 use crate::declared::image::ImageOf;
@@ -324,7 +324,7 @@ impl<'a> Executor<'a> {
                 Err(error)
             }
         });
-        let output = end_of(&[&traces.stdout, &traces.stderr]);
+        let output = without_colours(&end_of(&[&traces.stdout, &traces.stderr]));
         let (ended, how) = match result {
             None => (Ended::Killed, "killed at the end of the faults".to_owned()),
             Some(Ok(Exit::Code(0))) => (Ended::Passed, String::new()),

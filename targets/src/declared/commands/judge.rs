@@ -12,7 +12,7 @@ use squall_facts::notes::Property;
 use super::execute::{Ended, Execution};
 use super::failures::{Seen, failed_cases};
 use super::settings::TestOf;
-use super::suite::{Cause, State};
+use super::suite::{Case, Cause, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
@@ -108,8 +108,13 @@ impl Judge {
         tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
         if !is_calm {
             // What a command had passed when it timed out may precede the faults.
-            let has_passed_case = matches!(execution.ended, Ended::Failed(_))
-                && execution.cases.iter().any(|case| case.state == State::Passed);
+            let follows_fault = |case: &Case| {
+                let seen = execution.timeline.as_ref().map(|it| it.exposure(case.span.as_ref()));
+                seen.is_some_and(|it| it.follows_break && it.has_answer)
+            };
+            let counts = |case| matches!(execution.ended, Ended::Failed(_)) || follows_fault(case);
+            let has_passed_case =
+                execution.cases.iter().any(|case| case.state == State::Passed && counts(case));
             // A fault that hits the command itself is tested by the next execution.
             let has_tested = has_passed_case || matches!(execution.ended, Ended::Passed | Ended::Killed);
             tally.has_met_fault =

@@ -108,3 +108,24 @@ impl Reporters {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_file_is_embedded() {
+        let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("../harness/reporters");
+        let (mut folders, mut names) = (vec![top.clone()], BTreeSet::new());
+        while let Some(folder) = folders.pop() {
+            for path in std::fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()) {
+                match ["tests", "README.md", "__pycache__"].iter().any(|it| path.ends_with(it)) {
+                    true => {}
+                    false if path.is_dir() => folders.push(path),
+                    false => drop(names.insert(path.strip_prefix(&top).unwrap().to_owned())),
+                }
+            }
+        }
+        assert_eq!(names, FILES.iter().map(|(name, _)| name.into()).collect());
+    }
+}

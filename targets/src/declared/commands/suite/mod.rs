@@ -101,7 +101,7 @@ pub(super) fn read(stream: &[u8], other: &[u8]) -> (Vec<Case>, String) {
 }
 
 /// Removes a terminal's control sequences.
-fn without_colours(text: &str) -> String {
+pub(super) fn without_colours(text: &str) -> String {
     let mut pieces = text.split("\u{1b}[");
     let first = pieces.next().unwrap_or_default().to_owned();
     pieces.fold(first, |mut plain, piece| {

@@ -25,15 +25,16 @@ link_into() {
 }
 
 prepare_maven() {
-  # The wrapper looks in HOME, but Java takes the home from the user database.
-  link_into "$HOME" "$SQUALL_USER_HOME/.m2"
+  # Java takes the home from the user database, and `mvn` splits the option that replaces it at spaces. No link may lie in
+  # HOME, which is stored with the run.
   case $SQUALL_USER_HOME in
-    *[[:space:]]*) home=$HOME ;;
+    *[[:space:]]*) home=$here/maven && link_into "$home" "$SQUALL_USER_HOME/.m2" ;;
     *) home=$SQUALL_USER_HOME ;;
   esac
   # Every version of `mvn` reads this file, while MAVEN_ARGS needs 3.9.
   [ -e "$HOME/.mavenrc" ] || printf '%s\n' ". '$here/maven/mavenrc.sh'" >"$HOME/.mavenrc"
-  printf '%s\n' "SQUALL_MAVEN_RC=$SQUALL_USER_HOME/.mavenrc" "SQUALL_MAVEN_HOME=$home"
+  printf '%s\n' "SQUALL_MAVEN_RC=$SQUALL_USER_HOME/.mavenrc" "SQUALL_MAVEN_HOME=$home" \
+    "MAVEN_USER_HOME=${MAVEN_USER_HOME:-$home/.m2}"
 }
 
 prepare_gradle() {

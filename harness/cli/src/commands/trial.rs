@@ -406,9 +406,10 @@ fn text(document: &Document) -> String {
     let mut out = String::new();
     let Document { target, version, workload, nodes, seconds, operations: n, .. } = document;
     let version = if version == "unknown" { "(no `version`)" } else { version };
+    let title = format!("{target} {version}").trim_end().to_owned();
     let _ = writeln!(
         out,
-        "{target} {version}: {}, the workload `{workload}`, {seconds:.1} s in total",
+        "{title}: {}, the workload `{workload}`, {seconds:.1} s in total",
         counted(*nodes as u64, "node")
     );
     let _ = writeln!(out, "  operations: {} ok, {} fail, {} info", n.ok, n.fail, n.info);

@@ -60,6 +60,14 @@ pub(crate) fn init(flags: &ArgMatches) -> anyhow::Result<Exit> {
         .into());
     }
     introduce(&files, &stack, &runners);
+    if files.has(DESCRIPTION) {
+        say(&format!(
+            "{DESCRIPTION} stays as it is; to get what was found above, remove it and {} first.",
+            workload::DESCRIPTION
+        ));
+    } else if matches!(stack, Stack::Compose(..)) && !is_described {
+        say("If its images cannot be pulled here, `--no-compose` uses this machine's packages instead.");
+    }
     let subject = if is_described { "." } else { DESCRIPTION };
     let language = runners.first().map_or(Language::Python("python3".to_owned()), |it| it.language.clone());
     let workload = Workload::of(&language, &files);

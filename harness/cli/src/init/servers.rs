@@ -155,6 +155,7 @@ impl Server {
             r#"(?:\b(?<variable>[A-Z][A-Z0-9_]+)\s*[?:]?[=:]\s*["']?)?(?<scheme>(?:jdbc:)?(?:{})(?:\+\w+)?)://(?:(?<user>[\w-]*)(?::\S*)?@)?(?<host>127\.0\.0\.1|[\w-]+)(?::(?<port>\d+))?(?:/(?<database>[\w-]*))?(?<end>\?sslmode=disable|[?\s"'`]|$)"#,
             kind.schemes
         ))?;
+        let published = Regex::new(&format!(r#"(?m)^ *- *["']?(?:[\d.]+:)?([1-9]\d*):{}\b"#, kind.port))?;
         let named = Regex::new(
             r#"(?m)(?:POSTGRES_(?:DB|(USER))|PG(?:DATABASE|(USER))|MYSQL_DATABASE|datasource\.(username))\s*[=:] *["']?(?<name>\w[\w-]*)["']?\s*$"#,
         )?;
@@ -164,8 +165,9 @@ impl Server {
         let mut paths = Vec::from_iter(files.paths.iter().filter(|path| !is_aside(path)));
         paths.sort_by_key(|path| !path.contains("test"));
         for path in paths {
-            let is_setting =
-                SETTINGS.iter().any(|end| path.ends_with(end)) || file_name(path).starts_with(".env");
+            let is_setting = SETTINGS.iter().any(|end| path.ends_with(end))
+                || file_name(path).starts_with(".env")
+                || path.ends_with("conftest.py");
             if !(is_setting || path.contains("test") && SOURCES.iter().any(|end| path.ends_with(end))) {
                 continue;
             }
@@ -195,6 +197,8 @@ impl Server {
                         .or_insert(format!("{}://{user}ADDRESS/{database}{query}", &found["scheme"]));
                 }
             }
+            let mapped = published.captures(&text).filter(|_| is_setting);
+            port = port.or(mapped.and_then(|it| it[1].parse().ok()));
             for found in named.captures_iter(if is_setting { &text } else { "" }) {
                 let is_user = (1..=3).any(|group| found.get(group).is_some());
                 if is_user { &mut users } else { &mut databases }.insert(found["name"].to_owned());

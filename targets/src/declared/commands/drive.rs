@@ -265,7 +265,7 @@ impl<'a> Driver<'a> {
                 // Of several commands at once, one would always be starting.
                 let pace = self.paces.get(&command.name).filter(|_| self.executor.test.concurrency() == 1);
                 let mut disturbance = Disturbance::default();
-                disturbance.spared_until = pace.and_then(|it| it.spared_until(&mut rng));
+                disturbance.grace = pace.and_then(|it| it.grace(&mut rng));
                 self.run_driver(slot, command, over, disturbance).await?;
             }
         }

@@ -100,9 +100,15 @@ impl Execution {
 
     /// Whether an outage may have ended it between a change and its clean-up.
     pub fn is_cut_short(&self) -> bool {
-        self.ended != Ended::Passed
-            && self.is_broken()
-            && self.timeline.as_ref().is_some_and(|it| it.requests() > 0)
+        let Some(timeline) = self.timeline.as_ref().filter(|it| it.requests() > 0) else { return false };
+        // A clean-up may also ignore its errors.
+        self.has_outage()
+            || timeline.exposure(None).ends_broken
+            || self.ended != Ended::Passed && self.is_broken()
+    }
+
+    fn has_outage(&self) -> bool {
+        self.cases.iter().any(|it| it.state.cause() == Some(Cause::Outage))
     }
 
     /// The worst cause of its failures.
@@ -347,11 +353,13 @@ impl<'a> Executor<'a> {
         }
         if let Some(reader) = self.reader.as_ref().filter(|_| ended != Ended::Killed) {
             let is_of_workload = matches!(command.kind, Kind::Parallel | Kind::Control);
-            traces.may_have_leftovers = is_of_workload && self.may_have_leftovers.load(Ordering::Relaxed);
+            traces.may_have_leftovers =
+                is_of_workload && on.was_harmed() && self.may_have_leftovers.load(Ordering::Relaxed);
             if let Some((stale, now)) = stale.zip(self.reports(node).await) {
                 traces.has_reports = !now.is_empty();
                 traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
+            traces.is_calm = !on.was_harmed();
             reader.complete(&command.name, &mut execution, &traces);
             self.learn_from(&execution);
             let is_first = command.kind == Kind::Parallel
@@ -377,8 +385,7 @@ impl<'a> Executor<'a> {
         if execution.ended == Ended::Passed && timeline.has_resets && !self.on.was_harmed() {
             self.has_usual_resets.store(true, Ordering::Relaxed);
         }
-        let has_outage = execution.cases.iter().any(|it| it.state.cause() == Some(Cause::Outage));
-        if execution.is_cut_short() || !execution.is_broken() && !has_outage {
+        if execution.is_cut_short() || !execution.is_broken() && !execution.has_outage() {
             self.may_have_leftovers.store(execution.is_cut_short(), Ordering::Relaxed);
         }
     }

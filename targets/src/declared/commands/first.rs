@@ -19,7 +19,11 @@ fn reaches_no_node(execution: &Execution) -> bool {
 fn cure(execution: &Execution) -> String {
     let text = execution.whole.to_lowercase();
     let has = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
-    if execution.ended == Ended::TimedOut {
+    if execution.ended == Ended::TimedOut && reaches_no_node(execution) {
+        format!(
+            "It reached no node in that time. If it was still compiling, raise `timeout` under `test`. {POINT_IT}"
+        )
+    } else if execution.ended == Ended::TimedOut {
         "Raise `timeout` under `test`, or name fewer tests".to_owned()
     } else if has(&[
         "valid docker environment",

@@ -33,6 +33,7 @@ struct Tally {
     last_tolerated: String,
     /// Executions that were killed, also by their timeout.
     killed: u32,
+    timed_out: u32,
     /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
     has_tested: bool,
     has_tried_in_vain: bool,
@@ -104,6 +105,7 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.killed += u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
+        tally.timed_out += u32::from(execution.ended == Ended::TimedOut);
 
         tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
         if !is_calm {
@@ -295,6 +297,12 @@ impl Judge {
                 "`{name}` did not pass in {failed} of {all} executions, which is no violation; the last: {}",
                 tally.last_tolerated
             ));
+            if tally.timed_out > 0 {
+                self.properties.warn(format!(
+                    "`{name}` hung in {} of them, so one of its calls may lack a timeout",
+                    tally.timed_out
+                ));
+            }
         }
     }
 }

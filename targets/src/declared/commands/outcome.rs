@@ -1,6 +1,6 @@
 //! Turns what a command has printed and written into test cases, each with the cause of its failure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use squall_cluster::Exit;
@@ -31,6 +31,8 @@ pub(super) struct Traces {
     pub has_reports: bool,
     /// Whether an outage has cut an execution short, and none has run undisturbed since.
     pub may_have_leftovers: bool,
+    /// Whether it has ended before any fault.
+    pub is_calm: bool,
 }
 
 /// Reads the executions of one run.
@@ -40,11 +42,18 @@ pub(super) struct Reader {
     trusts_exits: bool,
     /// The fewest cases that each command has skipped when it passed.
     skipped: Mutex<BTreeMap<String, usize>>,
+    /// The cases that need several attempts even without faults.
+    polling: Mutex<BTreeSet<String>>,
 }
 
 impl Reader {
     pub fn new(test: &TestOf) -> Self {
-        Reader { rules: Rules::of(test), trusts_exits: test.has_templates(), skipped: Mutex::default() }
+        Reader {
+            rules: Rules::of(test),
+            trusts_exits: test.has_templates(),
+            skipped: Mutex::default(),
+            polling: Mutex::default(),
+        }
     }
 
     /// Whether the network's evidence can matter, which it cannot if exit codes decide.
@@ -64,6 +73,7 @@ impl Reader {
         let mut cases = suite::with_reported(&traces.reported, cases);
         execution.whole =
             Vec::from_iter([&*stdout, &*stderr].into_iter().filter(|text| !text.is_empty())).join("\n");
+        self.drop_polls(&mut cases, traces.is_calm && execution.ended == Ended::Passed);
         let exit = match execution.ended {
             Ended::Passed => Some(Exit::Code(0)),
             Ended::Failed(exit) => Some(exit),
@@ -97,6 +107,7 @@ impl Reader {
         if has_failure && traces.stdout.len().max(traces.stderr.len()) >= STREAM_BYTES_MAX {
             cases.push(Case::failed(name, vec!["the rest of its output was cut off".to_owned()]));
         }
+        let mut may_have_leftovers = traces.may_have_leftovers;
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
             // What a runner prints outside its cases is no assertion of a test.
             let is_outside = is_suite && !has_failure && !self.rules.has_exit_codes();
@@ -105,9 +116,10 @@ impl Reader {
             let declared = self.rules.cause(&case.messages, exit);
             execution.is_declared_wrong |= declared == Some(Cause::WrongAnswer);
             let cause = declared.or_else(|| match &execution.timeline {
-                Some(it) => weigh(Sign::of(case), it.exposure(case.span.as_ref()), traces.may_have_leftovers),
+                Some(it) => weigh(Sign::of(case), it.exposure(case.span.as_ref()), may_have_leftovers),
                 None => Some(Sign::of(case).cause()),
             });
+            may_have_leftovers |= cause == Some(Cause::Outage) && !traces.is_calm;
             (case.state, case.is_doubted) = (State::Failed(cause.unwrap_or(Cause::Unclear)), cause.is_none());
         }
         execution.cases = cases;
@@ -115,6 +127,16 @@ impl Reader {
             execution.output = excerpt(&execution.failures());
             execution.has_failed_cases = true;
         }
+    }
+
+    /// Removes the failed attempts of cases that wait for something by being retried, and have passed in the end.
+    fn drop_polls(&self, cases: &mut Vec<Case>, is_usual: bool) {
+        let passed = cases.iter().filter(|it| it.state == State::Passed && it.span.is_some());
+        let passed = BTreeSet::from_iter(passed.map(|it| it.name.clone()));
+        let is_attempt = |it: &Case| it.state.cause().is_some() && passed.contains(&it.name);
+        let mut polling = self.polling.lock().unwrap_or_else(PoisonError::into_inner);
+        polling.extend(cases.iter().filter(|it| is_usual && is_attempt(it)).map(|it| it.name.clone()));
+        cases.retain(|it| !is_attempt(it) || !polling.contains(&it.name));
     }
 
     /// Many suites skip their tests if the server cannot be reached, so a pass with more skips proves nothing.

@@ -1,7 +1,7 @@
 //! Puts squall's reporters into the test runners that commands start on the clients' host.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -34,13 +34,16 @@ const FILES: &[(&str, &str)] = files!(
     "python/_squall_cases/lines.py",
     "python/sitecustomize.py"
 );
-/// Their place below the host's data directory.
-const FOLDER: &str = ".reporters";
+/// They arrive in the host's data directory, and move to its private `/tmp`. The former is stored with the run, often inside the project, where
+/// runners would take them for its code, and an upload would follow their links to the user's caches and passwords.
+const ARRIVAL: &str = ".reporters";
+const FOLDER: &str = "/tmp/.squall-reporters";
+const INSTALL: &str =
+    r#"command -p cp -R -- "$1" "$2" && command -p rm -r -- "$1" && exec /bin/sh "$2/prepare.sh""#;
 const LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(super) struct Reporters {
-    folder: PathBuf,
     /// What `prepare.sh` has printed.
     variables: BTreeMap<String, String>,
     /// The commands that have passed without any reporter.
@@ -50,10 +53,12 @@ pub(super) struct Reporters {
 impl Reporters {
     /// Installs them for commands with the folder and the variables of `like`.
     pub async fn install(host: &dyn Node, like: Program) -> Result<Reporters, Error> {
-        let folder = host.data_dir().join(FOLDER);
+        let folder = host.data_dir().join(ARRIVAL);
         let folder = std::path::absolute(&folder).unwrap_or(folder);
-        let files = FILES.iter().map(|(name, text)| (Path::new(FOLDER).join(name), text.as_bytes().to_vec()));
-        let argv = vec!["/bin/sh".into(), folder.join("prepare.sh").into()];
+        let files =
+            FILES.iter().map(|(name, text)| (Path::new(ARRIVAL).join(name), text.as_bytes().to_vec()));
+        let argv =
+            vec!["/bin/sh".into(), "-c".into(), INSTALL.into(), "sh".into(), folder.into(), FOLDER.into()];
         let output = host.run(&Program { argv, files: files.collect(), ..like }, LIMIT).await?;
         let [stdout, stderr] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
         if output.exit != Exit::Code(0) {
@@ -65,11 +70,7 @@ impl Reporters {
         }
         let pairs = stdout.lines().filter_map(|line| line.split_once('='));
         let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        Ok(Reporters { folder, variables, silent: Mutex::default() })
-    }
-
-    fn path(&self, below: &str) -> String {
-        self.folder.join(below).display().to_string()
+        Ok(Reporters { variables, silent: Mutex::default() })
     }
 
     /// Adds them to the variables of an execution. Returns the file that it reports to, unless its command has no use for one.
@@ -83,16 +84,17 @@ impl Reporters {
         if self.silent.lock().unwrap_or_else(PoisonError::into_inner).contains(command) {
             return None;
         }
-        let python = [Some(self.path("python")), env.remove("PYTHONPATH")].into_iter().flatten();
+        let python = [Some(format!("{FOLDER}/python")), env.remove("PYTHONPATH")].into_iter().flatten();
         env.insert("PYTHONPATH".to_owned(), Vec::from_iter(python).join(":"));
-        let preload = self.path("node/preload.js").replace('\\', r"\\").replace('"', r#"\""#);
-        env.entry("NODE_OPTIONS".to_owned()).or_default().push_str(&format!(r#" --require "{preload}""#));
-        let file = self.path(&format!("{execution}.jsonl"));
+        env.entry("NODE_OPTIONS".to_owned())
+            .or_default()
+            .push_str(&format!(" --require {FOLDER}/node/preload.js"));
+        let file = format!("{FOLDER}/{execution}.jsonl");
         env.insert("SQUALL_CASES".to_owned(), file.clone());
         Some(file)
     }
 
-    /// Reads and empties that file, which has secrets in the escapes of JSON.
+    /// Reads and empties that file.
     pub async fn take(
         &self,
         host: &dyn Node,

@@ -1,35 +1,45 @@
 //! Repeats executions with their outages alone.
 
 use std::future::pending;
+use std::time::{Duration, Instant};
 
 use squall_engine::Error;
 
 use super::step::Step;
-use super::{Doubt, are_alike, is_among};
-use crate::declared::commands::evidence::{Disturbance, Outage, Shift};
+use super::{Doubt, are_alike, is_among, is_check};
+use crate::declared::commands::evidence::{Disturbance, Shift};
 use crate::declared::commands::execute::{Ended, Execution, Executor};
 use crate::declared::commands::suite::{Case, Cause, Sign, State};
 
 /// The repetitions for one failure.
 const SHIFTS: [Shift; 3] = [Shift::None, Shift::Earlier, Shift::Later];
-/// The most repetitions in a run.
-const REPETITIONS_MAX: u32 = 12;
+/// A run has the first number of repetitions, and up to the second for as long as [`TIME`] lasts.
+const REPETITIONS: (u32, u32) = (9, 100);
+const TIME: Duration = Duration::from_secs(120);
 /// How often a command runs undisturbed to clean up before a repetition.
 const CLEANINGS: u32 = 3;
 
 pub(super) struct Lab<'a> {
     executor: &'a Executor<'a>,
-    /// The repetitions that may still run.
-    left: u32,
-    /// The failures that outages alone have caused.
-    pub fragile: Vec<Case>,
+    begun: Instant,
+    repetitions: u32,
+    /// Why there can be no more of them.
+    obstacle: Option<&'static str>,
+    /// The errors that outages alone have caused. An assertion may fail alike for different reasons, so each is tried.
+    fragile: Vec<Case>,
     pub convicted: Vec<Case>,
-    /// The failures that only some outages cause, which are neither.
-    contested: Vec<Case>,
     /// The latest undisturbed execution that has passed.
     clean: Option<Step>,
     /// Whether the last execution has passed, and so has left nothing behind.
     is_tidy: bool,
+}
+
+/// What the experiments say about a failure.
+#[derive(Clone, Copy)]
+pub(super) enum Finding {
+    Decided(Cause),
+    /// With the reason, as a clause.
+    Open(&'static str),
 }
 
 /// What a repetition has shown.
@@ -39,7 +49,6 @@ struct Repetition {
     earlier: Vec<Case>,
     own: Vec<Case>,
     has_outage: bool,
-    holds_requests: bool,
 }
 
 /// Whether this case has not passed. A runner that names only its failures may not have reached it after any of them.
@@ -54,10 +63,12 @@ impl<'a> Lab<'a> {
     pub fn new(executor: &'a Executor<'a>, convicted: Vec<Case>) -> Self {
         Lab {
             executor,
-            left: REPETITIONS_MAX,
+            begun: Instant::now(),
+            repetitions: 0,
+            obstacle: None,
             fragile: Vec::new(),
             convicted,
-            contested: Vec::new(),
+
             clean: None,
             is_tidy: false,
         }
@@ -66,11 +77,8 @@ impl<'a> Lab<'a> {
     /// `None` if the run is stopped.
     async fn run(&mut self, step: &Step, disturbance: &mut Disturbance) -> Result<Option<Execution>, Error> {
         let on = &self.executor.on;
-        let nth = REPETITIONS_MAX - self.left;
-        on.set_awaited(Some(format!(
-            "experiment {nth} of at most {REPETITIONS_MAX}: `{}` with its outages alone",
-            step.command.name
-        )));
+        let nth = self.repetitions;
+        on.set_awaited(Some(format!("experiment {nth}: `{}` with its outages alone", step.command.name)));
         let execution = tokio::select! {
             biased;
             () = on.stop.stopped() => None,
@@ -98,20 +106,23 @@ impl<'a> Lab<'a> {
         doubt: &Doubt,
         case: &Case,
         shift: Shift,
-        as_resets: bool,
     ) -> Result<Option<Repetition>, Error> {
-        let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
-        self.left = left;
+        if self.repetitions >= if self.begun.elapsed() < TIME { REPETITIONS.1 } else { REPETITIONS.0 } {
+            self.obstacle.get_or_insert("no time was left for an experiment");
+        }
+        if self.obstacle.is_some() {
+            return Ok(None);
+        }
+        self.repetitions += 1;
         let Some(clean) = self.clean_up(&doubt.own).await? else {
-            self.left = 0;
+            self.obstacle =
+                Some("no experiment was possible, because it no longer passed after the final checks");
             return Ok(None);
         };
         let mut seen = Repetition::default();
         for (step, case) in doubt.earlier.iter().map(|it| (it, None)).chain([(&doubt.own, Some(case))]) {
             let outages = step.outages(case, shift, &clean, self.executor.test.concurrency() == 1);
-            seen.holds_requests = !outages.iter().all(Outage::is_reset);
-            let mut disturbance =
-                Disturbance::of(outages.into_iter().map(|it| if as_resets { it.as_reset() } else { it }));
+            let mut disturbance = Disturbance::of(outages);
             let Some(execution) = self.run(step, &mut disturbance).await? else { return Ok(None) };
             seen.has_outage |= disturbance.has_begun();
             seen.earlier = std::mem::replace(&mut seen.own, execution.cases);
@@ -126,20 +137,31 @@ impl<'a> Lab<'a> {
             case.is_assertion.is_some() || case.messages.iter().any(|it| it.starts_with("AssertionError"));
         // In real time an outage may miss its request, and then only the message would speak against the system.
         let is_exact = self.executor.on.nodes[doubt.own.node].has_virtual_time();
-        Sign::of(case) == Sign::Assertion && (!seen.is_broken || has_class || is_exact)
+        // A write whose reply was lost may have left something that no refused request does.
+        let has_unseen_write = doubt.earlier.as_ref().is_some_and(Step::may_lack_reply)
+            || doubt.own.may_lack_reply() && doubt.own.outages_before(case).next().is_some();
+        Sign::of(case) == Sign::Assertion && (!seen.is_broken || has_class || is_exact) && !has_unseen_write
     }
 
-    pub async fn examine(&mut self, doubt: &Doubt, case: &Case) -> Result<(), Error> {
-        if [&self.fragile, &self.convicted, &self.contested].iter().any(|all| is_among(case, all)) {
-            return Ok(());
+    pub async fn examine(&mut self, doubt: &Doubt, case: &Case) -> Result<Finding, Error> {
+        if is_among(case, &self.convicted) {
+            return Ok(Finding::Decided(Cause::WrongAnswer));
+        } else if is_among(case, &self.fragile) {
+            return Ok(Finding::Decided(Cause::Outage));
         }
         // The cases that may have left something behind. Repetitions acquit them only if they fail there too.
         let mut own = Vec::from_iter(doubt.own.outages_before(case));
         let earlier = doubt.earlier.iter().flat_map(|it| it.last_failures(None));
         let mut earlier = Vec::from_iter(earlier.filter(|it| it.state.cause() == Some(Cause::Outage)));
         let (mut is_suspect, mut has_outage) = (self.can_convict(doubt, case), false);
+        let is_excusable = doubt.can_excuse(case);
         for shift in SHIFTS {
-            let Some(seen) = self.repeat(doubt, case, shift, false).await? else { return Ok(()) };
+            if !is_suspect && !is_excusable {
+                break;
+            }
+            let Some(seen) = self.repeat(doubt, case, shift).await? else {
+                return Ok(Finding::Open(self.obstacle.unwrap_or("the run was stopped")));
+            };
             own.retain(|it| !fails_in(it, &seen.own));
             earlier.retain(|it| !fails_in(it, &seen.earlier));
             has_outage |= seen.has_outage;
@@ -147,20 +169,18 @@ impl<'a> Lab<'a> {
             is_suspect &= !fails_in(case, &seen.own)
                 && !seen.own.iter().any(|it| it.is_doubted && Sign::of(it) == Sign::Assertion);
             let is_of_outage = |it: &Case| it.is_doubted || it.state.cause() == Some(Cause::Outage);
-            let Some(twin) =
-                seen.own.into_iter().chain(seen.earlier).find(|it| is_of_outage(it) && are_alike(it, case))
-            else {
-                continue;
-            };
-            // A request that was held back can still arrive after its retry, which is a fault of its own.
-            let is_contested = seen.holds_requests
-                && doubt.own.exposure(case).is_broken
-                && self.repeat(doubt, case, shift, true).await?.is_none_or(|it| !fails_in(case, &it.own));
-            if is_contested { &mut self.contested } else { &mut self.fragile }.push(twin);
-            return Ok(());
+            if seen.own.iter().chain(&seen.earlier).any(|it| is_of_outage(it) && are_alike(it, case)) {
+                self.fragile.extend((is_excusable && !is_check(case)).then(|| case.clone()));
+                return Ok(match is_excusable {
+                    true => Finding::Decided(Cause::Outage),
+                    false => Finding::Open("it fails alike if only its own requests are interrupted"),
+                });
+            }
         }
-        self.convicted
-            .extend((is_suspect && has_outage && own.is_empty() && earlier.is_empty()).then(|| case.clone()));
-        Ok(())
+        if is_suspect && has_outage && own.is_empty() && earlier.is_empty() {
+            self.convicted.push(case.clone());
+            return Ok(Finding::Decided(Cause::WrongAnswer));
+        }
+        Ok(Finding::Open("an outage preceded it, but was not shown to be its cause"))
     }
 }

@@ -1,12 +1,13 @@
 //! Settles by experiment the failures that a broken connection may explain.
 //!
 //! A test can fail an assertion only because its library has swallowed an error, or because an earlier case could not clean up.
-//! So after the final checks the execution is repeated with the same outages, but without any harm to a node. What fails alike
-//! then proves nothing. An assertion that holds each time has shown a wrong answer.
+//! So after the final checks the execution is repeated with the same outages, but without any harm to a node. An assertion
+//! that holds each time has shown a wrong answer. What fails alike proves nothing, unless it may have seen a half-done change.
 
 mod lab;
 mod step;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use squall_engine::Error;
@@ -15,7 +16,7 @@ use super::execute::{Ended, Execution, Executor};
 use super::outcome::excerpt;
 use super::plan::TestCommand;
 use super::suite::{Case, Cause, Sign, State};
-use lab::Lab;
+use lab::{Finding, Lab};
 use step::Step;
 
 /// The most executions that wait for experiments, beyond which they are unclear, and the most failures that are remembered.
@@ -34,18 +35,22 @@ impl Doubt {
         &self.own.command.name
     }
 
-    fn open(&self) -> impl Iterator<Item = &Case> {
-        self.execution.cases.iter().filter(|case| case.is_doubted)
+    /// Whether a failure proves nothing if outages alone cause it. An assertion on answers that came after an outage may have
+    /// found a change that is not atomic, unless a clean-up was missed.
+    fn can_excuse(&self, case: &Case) -> bool {
+        let seen = self.own.exposure(case);
+        let is_undisturbed = !seen.is_broken && self.own.outages_before(case).next().is_none();
+        !is_check(case)
+            || seen.ends_broken
+            || !seen.has_answer && seen.has_traffic
+            || self.own.follows_failed_clean_up(case)
+            || is_undisturbed && self.earlier.is_some()
     }
+}
 
-    fn close(&mut self, cause: Cause, applies: impl Fn(&Case) -> bool) {
-        for case in self.execution.cases.iter_mut().filter(|case| case.is_doubted && applies(case)) {
-            (case.state, case.is_doubted) = (State::Failed(cause), false);
-        }
-        if self.execution.has_failed_cases {
-            self.execution.output = excerpt(&self.execution.failures());
-        }
-    }
+/// Whether a failure may be a check of the test, and not the error of a call.
+fn is_check(case: &Case) -> bool {
+    Sign::of(case) == Sign::Assertion || Sign::of(case) == Sign::Mixed && case.is_assertion != Some(false)
 }
 
 #[derive(Default)]
@@ -56,6 +61,8 @@ struct Known {
     convicted: Vec<Case>,
     /// The errors of cases that got no answer at all, which is how this suite words an outage.
     unanswered: Vec<Case>,
+    /// The cases whose failed assertions count as outages.
+    excused: BTreeSet<String>,
 }
 
 #[derive(Default)]
@@ -63,7 +70,17 @@ pub(super) struct Doubts(Mutex<Known>);
 
 /// Whether two failures have the same cause as far as their text shows. An error may hit whichever case comes next.
 fn are_alike(one: &Case, other: &Case) -> bool {
-    one.gist() == other.gist() && (one.name == other.name || Sign::of(one) != Sign::Assertion)
+    // One too many and one too few have different causes.
+    let direction = |case: &Case| {
+        let mut numbers = case
+            .messages
+            .last()?
+            .split(|c: char| !c.is_alphanumeric())
+            .filter_map(|it| it.parse::<u32>().ok());
+        Some(numbers.next()?.cmp(&numbers.next()?))
+    };
+    one.gist() == other.gist()
+        && (!is_check(one) || one.name == other.name && direction(one) == direction(other))
 }
 
 fn is_among(case: &Case, all: &[Case]) -> bool {
@@ -91,6 +108,11 @@ impl Doubts {
                 Some(Cause::Outage) if Sign::of(case) == Sign::Error && !own.exposure(case).has_answer => {
                     remember(&mut known.unanswered, case)
                 }
+                Some(Cause::Outage)
+                    if Sign::of(case) == Sign::Assertion && !own.exposure(case).has_answer =>
+                {
+                    _ = known.excused.insert(case.name.clone())
+                }
                 _ => {}
             }
         }
@@ -114,36 +136,54 @@ impl Doubts {
 
     /// The same with the causes that experiments show, and the cases whose failed assertions were excused.
     pub async fn settle(&self, executor: &Executor<'_>) -> Result<(Vec<Doubt>, Vec<String>), Error> {
-        let Known { mut waiting, convicted, unanswered, .. } = std::mem::take(&mut *self.known());
-        let (mut lab, mut excused) = (Lab::new(executor, convicted), Vec::new());
-        // An error without a message of its own may stand for any failure.
-        let is_explained = |own: &Step, case: &Case| {
-            own.follows_failed_clean_up(case)
-                || own.exposure(case).is_broken && !case.gist().is_empty() && is_among(case, &unanswered)
-        };
-        let mut open = Vec::from_iter(waiting.iter().flat_map(|it| it.open().map(move |case| (it, case))));
-        open.retain(|(doubt, case)| !is_explained(&doubt.own, case));
+        let Known { mut waiting, convicted, unanswered, mut excused, .. } =
+            std::mem::take(&mut *self.known());
+        let (mut lab, mut findings) = (Lab::new(executor, convicted), BTreeMap::new());
+        let mut open = Vec::new();
+        for (nth, doubt) in waiting.iter().enumerate() {
+            let cases = doubt.execution.cases.iter().enumerate().filter(|(_, case)| case.is_doubted);
+            open.extend(cases.map(|(at, case)| ((nth, at), doubt, case)));
+        }
         // An assertion that has failed alone is the most likely to decide the verdict.
-        open.sort_by_key(|(doubt, case)| {
-            (Sign::of(case) != Sign::Assertion, doubt.own.outages_before(case).count())
+        open.sort_by_key(|(_, doubt, case)| {
+            (
+                Sign::of(case) != Sign::Assertion,
+                doubt.own.exposure(case).ends_broken,
+                doubt.own.outages_before(case).count(),
+                doubt.earlier.is_some(),
+            )
         });
-        for (doubt, case) in open {
-            lab.examine(doubt, case).await?;
-        }
-        for doubt in &mut waiting {
-            doubt.close(Cause::WrongAnswer, |case| is_among(case, &lab.convicted));
-            let own = doubt.own.clone();
-            let is_excused = |case: &Case| is_explained(&own, case) || is_among(case, &lab.fragile);
-            excused.extend(
-                doubt
-                    .open()
-                    .filter(|it| Sign::of(it) == Sign::Assertion && is_excused(it))
-                    .map(|it| it.name.clone()),
+        for (place, doubt, case) in open {
+            // An error without a message of its own may stand for any failure.
+            let is_usual =
+                doubt.own.exposure(case).is_broken && !case.gist().is_empty() && is_among(case, &unanswered);
+            findings.insert(
+                place,
+                if is_usual { Finding::Decided(Cause::Outage) } else { lab.examine(doubt, case).await? },
             );
-            doubt.close(Cause::Outage, is_excused);
         }
-        excused.sort();
-        excused.dedup();
-        Ok((waiting, excused))
+        for (nth, Doubt { execution, .. }) in waiting.iter_mut().enumerate() {
+            let mut why = None;
+            for (&(_, at), finding) in findings.range((nth, 0)..(nth + 1, 0)) {
+                let case = &mut execution.cases[at];
+                match *finding {
+                    Finding::Decided(cause) => case.state = State::Failed(cause),
+                    Finding::Open(_) if is_among(case, &lab.convicted) => {
+                        case.state = State::Failed(Cause::WrongAnswer)
+                    }
+                    Finding::Open(reason) => why = why.or(Some(reason)),
+                }
+                excused.extend(
+                    (is_check(case) && case.state.cause() == Some(Cause::Outage)).then(|| case.name.clone()),
+                );
+            }
+            if let Some(why) = why.filter(|_| execution.cause() == Some(Cause::Unclear)) {
+                execution.how += &format!("; {why}");
+            }
+            if execution.has_failed_cases {
+                execution.output = excerpt(&execution.failures());
+            }
+        }
+        Ok((waiting, excused.into_iter().collect()))
     }
 }

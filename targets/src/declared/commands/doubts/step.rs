@@ -40,6 +40,10 @@ impl Step {
         self.timeline.exposure(case.span.as_ref())
     }
 
+    pub fn may_lack_reply(&self) -> bool {
+        self.timeline.may_lack_reply
+    }
+
     /// The cases that an outage has failed, and that may have begun before this one ended.
     pub fn outages_before(&self, case: &Case) -> impl Iterator<Item = &Case> {
         let end = case.span.as_ref().map_or(Duration::MAX, |it| it.end);
@@ -67,7 +71,13 @@ impl Step {
     /// The outages that matter for a case, or for the next execution, at their places in one that begins like the `clean` one.
     /// Each further outage would make a repetition longer, and move it further away from this execution.
     pub fn outages(&self, case: Option<&Case>, shift: Shift, clean: &Step, is_alone: bool) -> Vec<Outage> {
-        let all = self.timeline.outages(shift);
+        let mut timeline = Timeline::clone(&self.timeline);
+        for failed in self.last_failures(case).iter().filter(|it| it.state.cause() == Some(Cause::Outage)) {
+            if self.exposure(failed).has_traffic && !self.exposure(failed).is_broken {
+                timeline.refuse_last_request(failed.span.as_ref());
+            }
+        }
+        let all = timeline.outages(shift);
         if !is_alone {
             // Commands that run at once share their links, so only a part of the requests were its own.
             let share = (clean.timeline.requests() as f64 / self.timeline.requests().max(1) as f64).min(1.0);

@@ -8,7 +8,7 @@ mod timeline;
 mod watch;
 mod weigh;
 
-pub(super) use outages::{Disturbance, Outage, Shift};
+pub(super) use outages::{Disturbance, Grace, Outage, Shift};
 pub(super) use timeline::{Exposure, Timeline};
 pub(super) use watch::Watcher;
 pub(super) use weigh::weigh;

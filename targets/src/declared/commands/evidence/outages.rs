@@ -1,6 +1,6 @@
 //! Repeats for one execution what another has seen of the faults, without harming any node.
 //!
-//! Such an outage refuses or holds back requests. It loses no reply and no data, so whatever fails under it says nothing about the system.
+//! Such an outage refuses or holds back requests. It loses no reply and no data.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -43,14 +43,6 @@ impl Outage {
 
     pub fn moved(self, to: impl FnOnce(u64) -> u64) -> Outage {
         Outage { after: to(self.after), ..self }
-    }
-
-    pub fn is_reset(&self) -> bool {
-        self.harm == Harm::Reset
-    }
-
-    pub fn as_reset(self) -> Outage {
-        Outage { harm: Harm::Reset, ..self }
     }
 
     fn policies(&self) -> [LinkPolicy; 2] {
@@ -108,11 +100,18 @@ impl Timeline {
     }
 }
 
+/// No random fault begins until an execution has sent these bytes of `requests`, and the time `then` has passed.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::declared::commands) struct Grace {
+    pub requests: u64,
+    pub then: Duration,
+    pub at_most: Duration,
+}
+
 /// What squall does to an execution as it proceeds.
 #[derive(Debug, Default)]
 pub(in crate::declared::commands) struct Disturbance {
-    /// No random fault begins before this time or these bytes of requests, whichever comes first.
-    pub spared_until: Option<(Duration, u64)>,
+    pub grace: Option<Grace>,
     waiting: VecDeque<Outage>,
     /// Each with its end.
     active: Vec<(Duration, Outage)>,

@@ -40,6 +40,8 @@ pub(in crate::declared::commands) struct Timeline {
     pub has_met_fault: bool,
     /// Whether a connection was refused or reset, whatever the reason.
     pub has_resets: bool,
+    /// Whether one to a running node was reset while in use, perhaps between a request and its reply.
+    pub may_lack_reply: bool,
 }
 
 /// What the network has done while one test case ran.
@@ -85,7 +87,21 @@ impl Timeline {
         self.samples.iter().map(|it| it.requests).sum()
     }
 
-    /// Those before a time of the wall clock.
+    pub fn last_request(&self) -> Duration {
+        self.samples.iter().rfind(|it| it.requests > 0).map_or(Duration::ZERO, |it| it.time.end)
+    }
+
+    /// Takes the last request of a case for refused. That stands in for an outage behind the server, which the test only heard of.
+    pub fn refuse_last_request(&mut self, span: Option<&Range<Duration>>) {
+        let end = span
+            .and_then(|it| self.within(it))
+            .map_or(Duration::MAX, |it| it.end.saturating_sub(self.margin));
+        if let Some(sample) = self.samples.iter_mut().rfind(|it| it.requests > 0 && it.time.start <= end) {
+            sample.harm = Some(Box::new(Harm::Reset));
+        }
+    }
+
+    /// The bytes of its requests before a time of the wall clock.
     pub fn requests_before(&self, time: Duration) -> Option<u64> {
         let time = time.checked_sub(self.epoch)?;
         Some(self.samples.iter().take_while(|it| it.time.end <= time).map(|it| it.requests).sum())

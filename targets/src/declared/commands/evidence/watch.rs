@@ -94,6 +94,8 @@ impl<'a> Watcher<'a> {
             let (requests, has_answer) = (new.requests - old.requests, new.answers > old.answers);
             let is_alive =
                 std::mem::replace(kills, self.on.kills(*node)) == *kills && new.resets == old.resets;
+            self.timeline.may_lack_reply |=
+                new.resets > old.resets && (*is_used || requests > 0) && self.on.is_free(*node);
             *is_used = is_alive && (*is_used || requests > 0 || has_answer);
             has_traffic |= new != old;
             self.requests += requests;
@@ -116,10 +118,13 @@ impl<'a> Watcher<'a> {
     /// Watches and disturbs the execution. It returns only with an error.
     pub async fn run(&mut self, disturbance: &mut Disturbance) -> Result<std::convert::Infallible, Error> {
         let (mut timer, mut interval) = (Timer::new()?, INTERVALS.0);
-        let mut hold = disturbance.spared_until.map(|until| (until, self.on.signals.hold_faults()));
+        let mut hold = disturbance.grace.map(|grace| (grace, self.on.signals.hold_faults()));
         loop {
             let (now, requests) = (self.timeline.length, self.requests);
-            hold.take_if(|((time, bytes), _)| now >= *time || requests >= *bytes);
+            if let Some((grace, _)) = hold.as_mut().filter(|(grace, _)| requests >= grace.requests) {
+                grace.at_most = grace.at_most.min(now + grace.then);
+            }
+            hold.take_if(|(grace, _)| now >= grace.at_most);
             if let Some(policies) = disturbance.advance(now, requests) {
                 self.links.disturb(&policies).await?;
             }

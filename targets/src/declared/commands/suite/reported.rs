@@ -58,7 +58,12 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
                 cases.push(Case {
                     output: without_colours(&output.unwrap_or_default()),
                     span: start.zip(end).and_then(|(start, end)| span(start, end)),
-                    is_assertion: errors.iter().map(|it| it.assertion).max(),
+                    // Helpers also call `pytest.fail` when they give up waiting.
+                    is_assertion: errors
+                        .iter()
+                        .map(|it| it.assertion)
+                        .max()
+                        .filter(|_| !errors.iter().any(|it| it.class.rsplit('.').next() == Some("Failed"))),
                     ..match outcome {
                         Outcome::Passed => Case::new(&name, State::Passed),
                         Outcome::Skipped => Case::new(&name, State::Skipped),

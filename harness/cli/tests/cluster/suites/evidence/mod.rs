@@ -18,11 +18,17 @@ fn run(provider: &str, [class, bug, keys]: [&str; 3], faults: &str, code: i32, t
         ("test_list.py", include_str!("test_list.py")),
     ];
     let project = Project::new(&files);
-    expect(&mut project.campaign(provider, &format!("targets: [target.yaml]\n{faults}")), code, texts).stderr
+    let done =
+        expect(&mut project.campaign(provider, &format!("targets: [target.yaml]\n{faults}")), code, texts);
+    assert!(
+        !project.last_run().join("nodes/clients/data/.reporters").exists(),
+        "its links lead into the user's home"
+    );
+    done.stderr
 }
 
 pub fn outages_alone_convict_nobody() {
-    for class in ["Swallows", "Leaves"] {
+    for class in ["Swallows", "Leaves", "CleansQuietly"] {
         let warning = format!("not tested: an assertion of “test_list.{class}.test_adds” around outages");
         run("simulated", [class, "none", ""], KILL, 0, &[&warning]);
     }
@@ -43,6 +49,13 @@ pub fn a_case_that_survives_outages_convicts(provider: &str) {
 }
 
 pub fn lost_data_never_passes() {
+    run(
+        "simulated",
+        ["IsNotAtomic", "none", ""],
+        KILL,
+        2,
+        &["fails alike if only its own requests are interrupted"],
+    );
     run("simulated", ["Raises", "forgets", ""], KILL, 2, &["cannot tell", "InvoiceNotFound"]);
     run(
         "simulated",

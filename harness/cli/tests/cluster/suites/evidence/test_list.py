@@ -49,6 +49,26 @@ class Retries(unittest.TestCase):
         self.assertEqual(patiently(item()), before + 1)
 
 
+class IsNotAtomic(unittest.TestCase):
+    def test_adds_a_pair(self):
+        patiently("-")
+        with contextlib.suppress(OSError):
+            ask(item())
+            time.sleep(1)
+            ask(item())
+        self.assertIn(patiently("?"), [0, 2])
+
+
+class CleansQuietly(unittest.TestCase):
+    def tearDown(self):
+        with contextlib.suppress(OSError):
+            ask("-")
+
+    def test_adds(self):
+        self.assertEqual(ask(item()), 1)
+        time.sleep(1)
+
+
 class InvoiceNotFound(Exception):
     pass
 

@@ -157,7 +157,8 @@ pub fn failures_are_violations() {
 }
 
 pub fn no_verdict_without_proof() {
-    tested("{workload: 'echo no config >&2; exit 2'}").assert(2, "never passed: exit code 2: no config");
+    tested("{workload: 'echo no config >&2; exit 2'}")
+        .assert(255, "fails before any fault: exit code 2: no config");
     tested("{finally: [no-such-program]}").assert(255, "`no-such-program` cannot be started");
     tested("{on: db, violations: any, workload: no-such-program}")
         .assert(255, "cannot be started on db: exit code 127");
@@ -169,7 +170,7 @@ pub fn no_verdict_without_proof() {
     tested("{on: db}").assert(255, "cannot list the test templates in /opt/antithesis/test/v1");
     let broken = project(&format!("roles: {{{DB}}}\ntest: {{workload: {{good: 'true', bad: 'false'}}}}"));
     let problems = command(&broken, "doctor target.yaml --provider simulated").json["problems"].to_string();
-    assert!(problems.contains("`bad` never passed"), "{problems}");
+    assert!(problems.contains("`bad` fails before any fault"), "{problems}");
 }
 
 /// A project whose role `tests` has these commands in its templates.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use squall_engine::Error;
 
 use super::step::Step;
-use super::{Doubt, are_alike, is_among, is_check};
+use super::{Doubt, EARLIER_MAX, are_alike, is_among, is_check};
 use crate::declared::commands::evidence::{Disturbance, Shift};
 use crate::declared::commands::execute::{Ended, Execution, Executor};
 use crate::declared::commands::suite::{Case, Cause, Sign, State};
@@ -45,7 +45,7 @@ pub(super) enum Finding {
 /// What a repetition has shown.
 #[derive(Default)]
 struct Repetition {
-    /// The cases of the execution before the doubted one, and those of that one.
+    /// The cases of the executions before the doubted one, and those of that one.
     earlier: Vec<Case>,
     own: Vec<Case>,
     has_outage: bool,
@@ -120,12 +120,18 @@ impl<'a> Lab<'a> {
             return Ok(None);
         };
         let mut seen = Repetition::default();
-        for (step, case) in doubt.earlier.iter().map(|it| (it, None)).chain([(&doubt.own, Some(case))]) {
+        // An outage in its own execution is the likelier cause, and quicker to try.
+        let is_enough = !self.can_convict(doubt, case)
+            && (doubt.own.exposure(case).is_broken || doubt.own.outages_before(case).next().is_some())
+            && shift != Shift::Later;
+        for (step, case) in
+            doubt.earlier.iter().filter(|_| !is_enough).map(|it| (it, None)).chain([(&doubt.own, Some(case))])
+        {
             let outages = step.outages(case, shift, &clean, self.executor.test.concurrency() == 1);
             let mut disturbance = Disturbance::of(outages);
             let Some(execution) = self.run(step, &mut disturbance).await? else { return Ok(None) };
             seen.has_outage |= disturbance.has_begun();
-            seen.earlier = std::mem::replace(&mut seen.own, execution.cases);
+            seen.earlier.extend(std::mem::replace(&mut seen.own, execution.cases));
         }
         Ok(Some(seen))
     }
@@ -137,8 +143,9 @@ impl<'a> Lab<'a> {
             case.is_assertion.is_some() || case.messages.iter().any(|it| it.starts_with("AssertionError"));
         // In real time an outage may miss its request, and then only the message would speak against the system.
         let is_exact = self.executor.on.nodes[doubt.own.node].has_virtual_time();
-        // A write whose reply was lost may have left something that no refused request does.
-        let has_unseen_write = doubt.earlier.as_ref().is_some_and(Step::may_lack_reply)
+        // A write whose reply was lost may have left something that no repetition does, and so may an execution that was forgotten.
+        let has_unseen_write = doubt.earlier.iter().any(Step::may_lack_reply)
+            || doubt.earlier.len() == EARLIER_MAX
             || doubt.own.may_lack_reply() && doubt.own.outages_before(case).next().is_some();
         Sign::of(case) == Sign::Assertion && (!seen.is_broken || has_class || is_exact) && !has_unseen_write
     }

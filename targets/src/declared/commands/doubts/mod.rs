@@ -21,13 +21,14 @@ use step::Step;
 
 /// The most executions that wait for experiments, beyond which they are unclear, and the most failures that are remembered.
 const KEPT_MAX: usize = 200;
+const EARLIER_MAX: usize = 3;
 
 /// An execution with doubted cases.
 pub(super) struct Doubt {
     pub execution: Execution,
     own: Step,
-    /// The last one before it that was cut short.
-    earlier: Option<Step>,
+    /// Those that were cut short since the last clean one. Of [`EARLIER_MAX`] or more, these are the first and the last ones.
+    earlier: Vec<Step>,
 }
 
 impl Doubt {
@@ -44,7 +45,7 @@ impl Doubt {
             || seen.ends_broken
             || !seen.has_answer && seen.has_traffic
             || self.own.follows_failed_clean_up(case)
-            || is_undisturbed && self.earlier.is_some()
+            || is_undisturbed && !self.earlier.is_empty()
     }
 }
 
@@ -56,7 +57,7 @@ fn is_check(case: &Case) -> bool {
 #[derive(Default)]
 struct Known {
     waiting: Vec<Doubt>,
-    cut_short: Option<Step>,
+    cut_short: Vec<Step>,
     /// The wrong answers so far, one of each kind.
     convicted: Vec<Case>,
     /// The errors of cases that got no answer at all, which is how this suite words an outage.
@@ -117,8 +118,14 @@ impl Doubts {
             }
         }
         let earlier = known.cut_short.clone();
-        if execution.is_cut_short() || execution.ended == Ended::Passed {
-            known.cut_short = execution.is_cut_short().then(|| own.clone());
+        if execution.ended == Ended::Passed {
+            known.cut_short.clear();
+        }
+        if execution.is_cut_short() {
+            if known.cut_short.len() == EARLIER_MAX {
+                known.cut_short.remove(1);
+            }
+            known.cut_short.push(own.clone());
         }
         let is_doubted =
             execution.cause() == Some(Cause::Unclear) && execution.cases.iter().any(|it| it.is_doubted);
@@ -150,7 +157,7 @@ impl Doubts {
                 Sign::of(case) != Sign::Assertion,
                 doubt.own.exposure(case).ends_broken,
                 doubt.own.outages_before(case).count(),
-                doubt.earlier.is_some(),
+                doubt.earlier.len(),
             )
         });
         for (place, doubt, case) in open {

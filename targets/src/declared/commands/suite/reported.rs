@@ -89,7 +89,9 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
     let failures =
         Vec::from_iter(cases.iter().filter(is_failure).map(|it| (words(&it.name), it.messages.join("\n"))));
     let is_reported = |case: &Case| {
-        let (name, gist) = (words(&case.name), case.gist());
+        // unittest prints this in place of the name of a script.
+        let (name, gist) = (case.name.replace("__main__", ""), case.gist());
+        let name = words(&name);
         let said = words(&gist);
         failures.iter().any(|(its, text)| {
             name.is_subset(its) || its.is_subset(&name) || !said.is_empty() && said.is_subset(&words(text))
@@ -100,4 +102,27 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
     });
     cases.extend(printed);
     cases
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_printed_failure_stays_only_if_no_reporter_has_it() {
+        let lines = concat!(
+            r#"{"name": "suite.Shop.test_ships", "start": 1, "end": 2, "outcome": "failed", "#,
+            r#""errors": [{"class": "AssertionError", "message": "1 != 2", "assertion": true}]}"#,
+            "\n{\"name\": \"cut"
+        );
+        let printed = ["test_ships (__main__.Shop.test_ships)", "bills"]
+            .map(|name| Case::failed(name, vec!["FAILED".into()]));
+        let found = Vec::from_iter(
+            merge(lines, printed.into()).into_iter().map(|it| (it.name, it.span, it.is_assertion)),
+        );
+        assert_eq!(
+            found,
+            [("suite.Shop.test_ships".into(), span(1.0, 2.0), Some(true)), ("bills".into(), None, None)]
+        );
+    }
 }

@@ -3,6 +3,7 @@ use strict;
 use Time::HiRes 'time';
 
 my $POLL_SECONDS = 0.02;
+my $ROUNDING_SECONDS = 0.01;
 my $READ_BYTES = 1 << 20;
 my $LINE_BYTES_MAX = 1 << 16;
 my $WNOHANG = 1;
@@ -33,6 +34,17 @@ sub mark {
     syswrite $cases, sprintf(qq({"mark":"%s","name":"%s","time":%.6f}\n), $mark, $name, $time);
 }
 
+# The result of a subtest is printed only when its parent ends, so its end follows from its length. That leaves out
+# parallel subtests of its own.
+my (%running_since, %is_parent);
+sub end_of {
+    my ($name, $seconds) = @_;
+    my $since = delete $running_since{$name};
+    return time if !$since || $is_parent{$name} || $name !~ m{/};
+    my $end = $since + $seconds + $ROUNDING_SECONDS;
+    return $end < time() ? $end : time;
+}
+
 my ($status, $rest);
 # A process that a test leaves behind may keep the pipe open, so the exit ends the loop too.
 until (defined $status) {
@@ -48,7 +60,11 @@ until (defined $status) {
     $rest = substr pop(@lines), -$LINE_BYTES_MAX;
     for (@lines) {
         mark('start', $1, $empty_at) if /=== RUN   ([^ ]+)$/;
-        mark('end', $1, time) if /--- (?:PASS|FAIL|SKIP): ([^ ]+) \(/;
+        $running_since{$1} = time if /=== (?:RUN   |CONT  )([^ ]+)$/;
+        $is_parent{$1} = 1 if m{=== PAUSE ([^ ]+)/[^ /]+$};
+        if (my ($name, $seconds) = /--- (?:PASS|FAIL|SKIP): ([^ ]+) \((-?[\d.]+)s/) {
+            mark('end', $name, end_of($name, $seconds));
+        }
     }
     $empty_at = $before;
     print $chunk;

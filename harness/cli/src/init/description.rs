@@ -7,7 +7,7 @@ use squall_compose::internal::default_files;
 use squall_compose::{Options, Project, Service};
 
 use super::project::Files;
-use super::runner::Runner;
+use super::runner::{Language, Runner};
 use super::servers::Server;
 
 /// What a project says of its services.
@@ -112,8 +112,12 @@ impl Stack {
     }
 
     /// The key `env`, by which programs find the servers.
-    fn variables(&self) -> String {
-        let all = BTreeMap::from_iter(self.servers().iter().rev().flat_map(|it| &it.variables));
+    fn variables(&self, runners: &[Runner]) -> String {
+        let of_servers = self.servers().iter().rev().flat_map(|it| &it.variables);
+        let mut all = BTreeMap::from_iter(of_servers.map(|(name, value)| (&**name, &**value)));
+        // Without its optimizing compiler a JVM starts in less than half the processor time.
+        let has_java = runners.iter().any(|it| it.language == Language::Java);
+        all.extend(has_java.then_some(("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1")));
         if all.is_empty() {
             return "  # Services are reached by their names, and by their published ports on localhost.\n  # env: {DATABASE_HOST: db}\n".to_owned();
         }
@@ -141,17 +145,18 @@ impl Stack {
             "test:\n  {setup}\n  \
              # Runs in this folder, again and again while faults strike. Name only tests that use the services.\n  \
              workload:{workload}\n{}",
-            self.variables()
+            self.variables(runners)
         );
         self.description(files, Some(&test))
     }
 
     /// The description with a workload that `command` starts.
     pub fn with_workload(&self, files: &Files, runners: &[Runner], command: &str) -> String {
-        let setup =
-            self.migration(files, runners).map(|it| format!("test:\n  setup: {it}\n{}", self.variables()));
+        let setup = self
+            .migration(files, runners)
+            .map(|it| format!("test:\n  setup: {it}\n{}", self.variables(runners)));
         let keys =
-            format!("client:\n  command: {command}\n{}{}", self.variables(), setup.unwrap_or_default());
+            format!("client:\n  command: {command}\n{}{}", self.variables(&[]), setup.unwrap_or_default());
         self.description(files, Some(&keys))
     }
 

@@ -156,7 +156,7 @@ impl<'a> Driver<'a> {
 
     /// A wrong answer counts if the next try passes, which shows that the test is set up rightly.
     async fn first_execution(&self, command: &TestCommand) -> Result<(Execution, Duration), Error> {
-        let (end, mut wrong) = (Instant::now() + WARMING, None);
+        let (end, mut wrong, mut is_tidy) = (Instant::now() + WARMING, None, true);
         loop {
             let begun = Instant::now();
             let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
@@ -165,8 +165,11 @@ impl<'a> Driver<'a> {
                 return Ok((execution, begun.elapsed()));
             };
             match execution.cause() {
+                // This try may only have met what the ones before it have left.
+                Some(Cause::WrongAnswer) if !is_tidy => is_tidy = true,
                 Some(Cause::WrongAnswer) if wrong.is_none() => wrong = Some(execution),
                 Some(Cause::Outage) if Instant::now() < end => {
+                    is_tidy &= !execution.is_cut_short();
                     self.ledger.record(&command.name, &execution, false);
                     tokio::time::sleep(WARMING / 10).await;
                 }

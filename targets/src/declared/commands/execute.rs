@@ -1,8 +1,8 @@
 //! Runs one test command, and records it as an operation.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
@@ -148,8 +148,8 @@ pub(super) struct Executor<'a> {
     reporters: Option<Reporters>,
     /// Whether an execution has passed before the faults although it got a reset.
     has_usual_resets: AtomicBool,
-    /// See [`Traces::may_have_leftovers`].
-    may_have_leftovers: AtomicBool,
+    /// The commands that were cut short, and have not run undisturbed since.
+    untidy: Mutex<BTreeSet<String>>,
 }
 
 impl<'a> Executor<'a> {
@@ -173,7 +173,7 @@ impl<'a> Executor<'a> {
             executions,
             reporters: None,
             has_usual_resets: false.into(),
-            may_have_leftovers: false.into(),
+            untidy: Mutex::default(),
         }
     }
 
@@ -353,15 +353,16 @@ impl<'a> Executor<'a> {
         }
         if let Some(reader) = self.reader.as_ref().filter(|_| ended != Ended::Killed) {
             let is_of_workload = matches!(command.kind, Kind::Parallel | Kind::Control);
-            traces.may_have_leftovers =
-                is_of_workload && on.was_harmed() && self.may_have_leftovers.load(Ordering::Relaxed);
+            traces.may_have_leftovers = is_of_workload && on.was_harmed() && !self.untidy().is_empty();
             if let Some((stale, now)) = stale.zip(self.reports(node).await) {
                 traces.has_reports = !now.is_empty();
                 traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
             traces.is_calm = !on.was_harmed();
             reader.complete(&command.name, &mut execution, &traces);
-            self.learn_from(&execution);
+            if is_of_workload {
+                self.learn_from(&command.name, &execution);
+            }
             let is_first = command.kind == Kind::Parallel
                 && self.test.workload.len() == 1
                 && index as usize == self.test.setup.len();
@@ -380,13 +381,19 @@ impl<'a> Executor<'a> {
         Ok(Some(execution))
     }
 
-    fn learn_from(&self, execution: &Execution) {
+    fn untidy(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.untidy.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn learn_from(&self, name: &str, execution: &Execution) {
         let Some(timeline) = &execution.timeline else { return };
         if execution.ended == Ended::Passed && timeline.has_resets && !self.on.was_harmed() {
             self.has_usual_resets.store(true, Ordering::Relaxed);
         }
-        if execution.is_cut_short() || !execution.is_broken() && !execution.has_outage() {
-            self.may_have_leftovers.store(execution.is_cut_short(), Ordering::Relaxed);
+        if execution.is_cut_short() {
+            self.untidy().insert(name.to_owned());
+        } else if !execution.is_broken() && !execution.has_outage() {
+            self.untidy().remove(name);
         }
     }
 

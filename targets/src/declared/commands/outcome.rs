@@ -29,7 +29,7 @@ pub(super) struct Traces {
     pub reported: String,
     /// Whether there are any `reports`, new or old.
     pub has_reports: bool,
-    /// Whether an outage has cut an execution short, and none has run undisturbed since.
+    /// Whether an outage has cut an execution short, whose command has not run undisturbed since.
     pub may_have_leftovers: bool,
     /// Whether it has ended before any fault.
     pub is_calm: bool,
@@ -42,8 +42,8 @@ pub(super) struct Reader {
     trusts_exits: bool,
     /// The fewest cases that each command has skipped when it passed.
     skipped: Mutex<BTreeMap<String, usize>>,
-    /// The cases that need several attempts even without faults.
-    polling: Mutex<BTreeSet<String>>,
+    /// The cases that need several attempts even without faults, each with the gist of such a failure.
+    polling: Mutex<BTreeSet<(String, String)>>,
 }
 
 impl Reader {
@@ -110,7 +110,8 @@ impl Reader {
         let mut may_have_leftovers = traces.may_have_leftovers;
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
             // What a runner prints outside its cases is no assertion of a test.
-            let is_outside = is_suite && !has_failure && !self.rules.has_exit_codes();
+            let is_outside =
+                is_suite && !has_failure && !self.rules.has_exit_codes() && !ends_in_assertion(&stderr);
             case.is_assertion =
                 case.is_assertion.or((is_outside && Sign::of(case) == Sign::Assertion).then_some(false));
             let declared = self.rules.cause(&case.messages, exit);
@@ -135,8 +136,10 @@ impl Reader {
         let passed = BTreeSet::from_iter(passed.map(|it| it.name.clone()));
         let is_attempt = |it: &Case| it.state.cause().is_some() && passed.contains(&it.name);
         let mut polling = self.polling.lock().unwrap_or_else(PoisonError::into_inner);
-        polling.extend(cases.iter().filter(|it| is_usual && is_attempt(it)).map(|it| it.name.clone()));
-        cases.retain(|it| !is_attempt(it) || !polling.contains(&it.name));
+        polling.extend(
+            cases.iter().filter(|it| is_usual && is_attempt(it)).map(|it| (it.name.clone(), it.gist())),
+        );
+        cases.retain(|it| !is_attempt(it) || !polling.contains(&(it.name.clone(), it.gist())));
     }
 
     /// Many suites skip their tests if the server cannot be reached, so a pass with more skips proves nothing.

@@ -119,7 +119,7 @@ impl Doubts {
         }
         let earlier = known.cut_short.clone();
         if execution.ended == Ended::Passed {
-            known.cut_short.clear();
+            known.cut_short.retain(|it| it.command.name != command.name);
         }
         if execution.is_cut_short() {
             if known.cut_short.len() == EARLIER_MAX {

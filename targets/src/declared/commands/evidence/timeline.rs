@@ -1,5 +1,6 @@
 //! The traffic between one execution and the nodes. All times count from its start.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use squall_cluster::LinkPolicy;
 
 /// How a fault has shown on the test's connections to a node.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "samples keep it in a box")]
 pub(super) enum Harm {
     /// They were refused, reset or closed.
     Reset,
@@ -72,12 +74,17 @@ impl Timeline {
         let (before, during) = until_end.split_at(until_end.partition_point(|it| it.time.end < time.start));
         let is_cut = |it: &&Sample| matches!(it.harm.as_deref(), Some(Harm::Reset | Harm::Silence));
         let last_cut = during.iter().rfind(is_cut).map(|it| it.time.end);
+        // The failure may be about the answer of a node that the fault has spared.
+        let cut_nodes = BTreeSet::from_iter(during.iter().filter(is_cut).map(|it| it.node));
+        let first_cut = during.iter().find(is_cut).map(|it| it.time.end);
+        let is_late = |it: &Sample| {
+            Some(it.time.end) >= if cut_nodes.contains(&it.node) { last_cut } else { first_cut }
+        };
         Exposure {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
             is_broken: during.iter().any(|it| it.harm.is_some()),
-            ends_broken: last_cut
-                .is_some_and(|cut| during.iter().all(|it| !it.has_answer || it.time.end < cut)),
+            ends_broken: last_cut.is_some() && !during.iter().any(|it| it.has_answer && is_late(it)),
             follows_break: before.iter().any(|it| it.harm.is_some()),
         }
     }
@@ -117,5 +124,40 @@ impl Timeline {
         // A case with most of the traffic is no fixture.
         let end = ends.min().filter(|end| 2 * requests(*end) <= self.requests()).unwrap_or(first);
         Some((end, requests(end)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each letter is a second: `a` and `b` are answers of two nodes, and `A` is a reset by the first.
+    fn exposure(events: &str, seconds: Range<u64>) -> Exposure {
+        let at = Duration::from_secs;
+        let sample = |(second, event): (u64, char)| Sample {
+            time: at(second)..at(second),
+            node: usize::from(event == 'b'),
+            requests: 1,
+            has_answer: event != 'A',
+            harm: (event == 'A').then(|| Box::new(Harm::Reset)),
+        };
+        let samples = (0..).zip(events.chars()).map(sample).collect();
+        Timeline { samples, length: at(9), ..Timeline::default() }
+            .exposure(Some(&(at(seconds.start)..at(seconds.end))))
+    }
+
+    #[test]
+    fn a_case_ends_broken_only_if_no_node_has_answered_since() {
+        for (events, expected) in
+            [("aA", true), ("bAaA", true), ("aAa", false), ("AbA", false), ("ab", false)]
+        {
+            assert_eq!(exposure(events, 0..9).ends_broken, expected, "{events}");
+        }
+    }
+
+    #[test]
+    fn a_case_has_the_breaks_of_its_own_time_unless_that_is_impossible() {
+        let seen = |seconds| Some(exposure("aaAaa", seconds)).map(|it| (it.is_broken, it.follows_break));
+        assert_eq!([0..1, 3..4, 3..99].map(seen), [(false, false), (false, true), (true, false)].map(Some));
     }
 }

@@ -1,6 +1,5 @@
 //! The traffic between one execution and the nodes. All times count from its start.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -53,7 +52,7 @@ pub(in crate::declared::commands) struct Exposure {
     pub has_answer: bool,
     /// Whether a fault has touched a connection.
     pub is_broken: bool,
-    /// Whether no answer has arrived since the last time that one did.
+    /// Whether no answer has arrived since the last time that one did, and none at all from another node.
     pub ends_broken: bool,
     /// Whether that had happened earlier in the execution, which may still hold the dead connection.
     pub follows_break: bool,
@@ -73,18 +72,15 @@ impl Timeline {
         let until_end = &self.samples[..self.samples.partition_point(|it| it.time.start <= time.end)];
         let (before, during) = until_end.split_at(until_end.partition_point(|it| it.time.end < time.start));
         let is_cut = |it: &&Sample| matches!(it.harm.as_deref(), Some(Harm::Reset | Harm::Silence));
-        let last_cut = during.iter().rfind(is_cut).map(|it| it.time.end);
-        // The failure may be about the answer of a node that the fault has spared.
-        let cut_nodes = BTreeSet::from_iter(during.iter().filter(is_cut).map(|it| it.node));
-        let first_cut = during.iter().find(is_cut).map(|it| it.time.end);
-        let is_late = |it: &Sample| {
-            Some(it.time.end) >= if cut_nodes.contains(&it.node) { last_cut } else { first_cut }
+        // The failure may also be about any answer of another node.
+        let is_last = |cut: &Sample| {
+            during.iter().all(|it| !it.has_answer || it.node == cut.node && it.time.end < cut.time.end)
         };
         Exposure {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
             is_broken: during.iter().any(|it| it.harm.is_some()),
-            ends_broken: last_cut.is_some() && !during.iter().any(|it| it.has_answer && is_late(it)),
+            ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
             follows_break: before.iter().any(|it| it.harm.is_some()),
         }
     }
@@ -147,9 +143,9 @@ mod tests {
     }
 
     #[test]
-    fn a_case_ends_broken_only_if_no_node_has_answered_since() {
+    fn a_case_ends_broken_only_if_its_only_node_has_not_answered_since() {
         for (events, expected) in
-            [("aA", true), ("bAaA", true), ("aAa", false), ("AbA", false), ("ab", false)]
+            [("aA", true), ("AaA", true), ("bA", false), ("aAa", false), ("AbA", false), ("ab", false)]
         {
             assert_eq!(exposure(events, 0..9).ends_broken, expected, "{events}");
         }

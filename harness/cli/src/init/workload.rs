@@ -20,8 +20,13 @@ pub(super) struct Workload {
 /// A module of its own, which can import the project's.
 fn go_module(project: &Files) -> String {
     let text = project.text("go.mod");
-    let value = |key: &str| text.lines().find_map(|line| line.strip_prefix(key)?.split_whitespace().next());
-    let parent = value("module ").map(|name| format!("\nreplace {name} => ../\n")).unwrap_or_default();
+    let name = text.lines().find_map(|line| line.strip_prefix("module ")?.split_whitespace().next());
+    // Without the requirement, `go mod tidy` would take the latest drivers instead of the project's.
+    let parent = name.map_or_else(String::new, |name| {
+        let major =
+            name.rsplit_once("/v").or(name.rsplit_once(".v")).and_then(|(_, it)| it.parse::<u32>().ok());
+        format!("\nrequire {name} v{}.0.0\n\nreplace {name} => ../\n", major.unwrap_or(0))
+    });
     format!("module workload\n\ngo 1.19\n\nrequire squall v0.0.0\n\nreplace squall => ./squall\n{parent}")
 }
 

@@ -8,7 +8,8 @@ import squall.Workload;
 
 /**
  * Fill in `store` and `load` with this project's own code. Let errors of connections through. The jars that they need go
- * into `lib` beside this file, for example by `mvn dependency:copy-dependencies -DoutputDirectory=squall-workload/lib`.
+ * into `lib` beside this file, for example by `mvn dependency:copy-dependencies -DoutputDirectory=squall-workload/lib`,
+ * or by a Gradle task of the type `Copy` from `configurations.runtimeClasspath`.
  */
 class Main {
   /** Stores an item at `node.host()` and `node.port()`, and returns once that is acknowledged. */

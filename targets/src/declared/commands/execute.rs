@@ -330,7 +330,8 @@ impl<'a> Executor<'a> {
                 Err(error)
             }
         });
-        let output = without_colours(&end_of(&[&traces.stdout, &traces.stderr]));
+        let plain = [&traces.stdout, &traces.stderr].map(|it| without_colours(&String::from_utf8_lossy(it)));
+        let output = end_of(&[plain[0].as_bytes(), plain[1].as_bytes()]);
         let (ended, how) = match result {
             None => (Ended::Killed, "killed at the end of the faults".to_owned()),
             Some(Ok(Exit::Code(0))) => (Ended::Passed, String::new()),

@@ -38,8 +38,12 @@ pub fn every_command_works() {
         );
     project.write("squall-workload/workload.py", &filled);
     let guides = read("SQUALL.md") + &read(".agents/skills/squall/SKILL.md");
-    let quoted =
-        guides.split('`').skip(1).step_by(2).flat_map(str::lines).filter(|it| it.starts_with("squall "));
+    let blocks = guides.split("```sh\n").skip(1).filter_map(|rest| rest.lines().next());
+    let quoted = guides
+        .lines()
+        .flat_map(|line| line.split('`').skip(1).step_by(2))
+        .chain(blocks)
+        .filter(|it| it.starts_with("squall "));
     let mut all =
         [printed(&said, "Next"), printed(&said, "A workload"), quoted.map(str::to_owned).collect()].concat();
     all.sort();

@@ -172,12 +172,19 @@ fn a_known_line_hides_no_other_trouble() {
     let untested = Scripted::new("echo FATAL noise", "test: {violations: [77], workload: 'sleep 1; exit 5'}");
     untested.write("known", "app/crash/fatal-noise");
     untested.ends_with(2, HUNT_KNOWN);
+    // `odd` fails once after a restart, because a failure of its first execution would end the run.
     let both = Scripted::new(
-        "",
-        "test: {workload: {wrong: 'sleep 1; echo AssertionError; exit 1', odd: 'sleep 1; echo ValueError; exit 1'}}",
+        "echo >> starts",
+        "test: {on: first, workload: {wrong: 'echo AssertionError; exit 1', \
+         odd: 'if [ $(wc -l < starts) -gt 1 ] && mkdir failed; then echo ValueError; exit 1; fi'}}",
     );
     both.write("known", "app/properties/wrong");
-    both.ends_with(2, HUNT_KNOWN);
+    both.write(
+        "kill.yaml",
+        "targets: [target.yaml]\nnodes: 1\ntime_limit: 6s\nschedule: {at: 1s, for: 1s, fault: kill}",
+    );
+    let hunted = both.ends_with(2, "hunt kill.yaml --seeds 1 --no-shrink --no-harms --known known");
+    assert!(hunted.stderr.contains("`odd` failed, and squall cannot tell"), "{}", hunted.stderr);
 }
 
 fn a_known_case_hides_no_other() {

@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>squall</groupId>
   <artifactId>squall</artifactId>
-  <version>0.1.0</version>
+  <version>0.1.5</version>
   <description>Writes workloads for squall, and runs squall from tests.</description>
   <properties>
     <maven.compiler.release>17</maven.compiler.release>

@@ -1,6 +1,7 @@
 //! How a program comes into a simulation: it is held before its first instruction, the shim and the shared memory are mapped
 //! into it, and it begins in the shim. Nothing is traced after that.
 
+mod addresses;
 mod enter;
 
 use std::fs::File;
@@ -20,6 +21,7 @@ use squall_kernel::{DESCRIPTORS, RESERVED, STACK_LIMIT};
 
 use crate::fence::{Fence, confine};
 use crate::memory::State;
+pub(crate) use addresses::{Placement, cannot_be_fixed};
 use enter::{enter, stopped};
 
 /// Files that every program inherits, under the numbers of [`RESERVED`]: shim, state, `/dev/null`, the run's folder, and the
@@ -28,11 +30,12 @@ use enter::{enter, stopped};
 pub(crate) struct Inherited {
     files: [File; 6],
     fence: Fence,
+    pub placement: Placement,
 }
 
 impl Inherited {
     /// Keeps copies of them above the numbers that they will have in programs, so that none takes the place of another.
-    pub fn new(files: [&File; 4], fence: Fence) -> io::Result<Inherited> {
+    pub fn new(files: [&File; 4], fence: Fence, placement: Placement) -> io::Result<Inherited> {
         let [shim, state, null, folder] = files.map(AsFd::as_fd);
         let (sender, receiver) = UnixDatagram::pair()?;
         let files = [shim, state, null, folder, sender.as_fd(), receiver.as_fd()];
@@ -41,7 +44,7 @@ impl Inherited {
             // SAFETY: a new descriptor that nobody else knows.
             Ok(unsafe { File::from_raw_fd(copy) })
         });
-        Ok(Inherited { files: [shim?, state?, null?, folder?, sender?, receiver?], fence })
+        Ok(Inherited { files: [shim?, state?, null?, folder?, sender?, receiver?], fence, placement })
     }
 
     /// The sending and the receiving end of the socket pair.
@@ -52,9 +55,11 @@ impl Inherited {
     /// Starts a program, held before its first instruction.
     fn start(&self, command: &mut Command) -> io::Result<Pid> {
         let files = self.files.each_ref().map(AsRawFd::as_raw_fd);
-        let fence = self.fence.descriptor();
+        let (fence, placement) = (self.fence.descriptor(), self.placement);
         let before = move || {
-            personality::set(Persona::ADDR_NO_RANDOMIZE)?;
+            if placement == Placement::ByLinux {
+                personality::set(Persona::ADDR_NO_RANDOMIZE)?;
+            }
             fix_limits()?;
             confine(fence)?;
             // SAFETY: plain system calls on descriptors of this new process.
@@ -83,7 +88,7 @@ impl Inherited {
         random: [u64; 2],
     ) -> io::Result<Pid> {
         let child = self.start(command)?;
-        match stopped(child).and_then(|()| enter(child, thread, state, random)) {
+        match stopped(child).and_then(|()| enter(child, thread, state, random, self.placement)) {
             Ok(()) => Ok(child),
             Err(e) => {
                 end(&[child]);
@@ -119,9 +124,17 @@ fn fix_limits() -> io::Result<()> {
 
 /// A program is about to become another one by `execve`, as its first thread's place and `random` want it; see `bear`. False: there
 /// is no such program, and the old one goes on.
-pub(crate) fn exec(child: Pid, thread: usize, state: &mut State, random: [u64; 2]) -> io::Result<bool> {
+pub(crate) fn exec(
+    child: Pid,
+    thread: usize,
+    state: &mut State,
+    random: [u64; 2],
+    placement: Placement,
+) -> io::Result<bool> {
     match wait(child)? {
-        WaitStatus::Stopped(_, Signal::SIGTRAP) => enter(child, thread, state, random).map(|()| true),
+        WaitStatus::Stopped(_, Signal::SIGTRAP) => {
+            enter(child, thread, state, random, placement).map(|()| true)
+        }
         WaitStatus::Stopped(_, Signal::SIGSTOP) => {
             ptrace::detach(child, None)?;
             Ok(false)

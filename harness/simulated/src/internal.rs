@@ -82,3 +82,8 @@ pub const EPOCH: u64 = squall_kernel::EPOCH;
 pub fn set_node_variables(controls: &mut Controls, variables: Vec<(String, String)>) {
     controls.node_variables = variables;
 }
+
+/// Makes squall place programs in memory, as it does in a container, even if Linux would.
+pub fn use_own_addresses(controls: &mut Controls, own_addresses: bool) {
+    controls.own_addresses = own_addresses;
+}

@@ -84,7 +84,7 @@ pub(crate) fn simulate_with(
 ) -> Result<Finished, Failed> {
     // A thread that keeps snapshots has its processor already.
     let _processor = (kept == Kept::Calls).then(Processor::take);
-    let mut base = Base::new(&simulation.dir, &simulation.dir).map_err(not_created)?;
+    let mut base = Base::new(&simulation.dir, &simulation.dir, monitor.placement()).map_err(not_created)?;
     let mut world = World::begin(&mut base, simulation, std::mem::take(around))?;
     world.calls =
         (kept == Kept::Calls).then(|| Writer::create(&simulation.dir)).transpose().map_err(not_created)?;

@@ -14,7 +14,7 @@ use squall_kernel::segments::{self, SEGMENTS};
 use squall_kernel::{Ask, BEGIN, Call, Life, MainProgram, numbers};
 
 use crate::Start;
-use crate::birth::{self, Inherited};
+use crate::birth::{self, Inherited, Placement};
 use crate::calls::Writer;
 use crate::disk::{self, Answer, Question};
 use crate::fence::Fence;
@@ -46,11 +46,14 @@ pub(crate) struct Base {
 
 impl Base {
     /// For runs in `dir`, whose programs may write below `writable`.
-    pub fn new(dir: &Path, writable: &Path) -> io::Result<Base> {
+    pub fn new(dir: &Path, writable: &Path, placement: Placement) -> io::Result<Base> {
         let state = State::new()?;
         let (null, folder) = (File::options().read(true).write(true).open("/dev/null")?, File::open(dir)?);
-        let inherited =
-            Inherited::new([&memory::shim()?, &state.file, &null, &folder], Fence::around(writable)?)?;
+        let inherited = Inherited::new(
+            [&memory::shim()?, &state.file, &null, &folder],
+            Fence::around(writable)?,
+            placement,
+        )?;
         Ok(Base { state, inherited })
     }
 }
@@ -491,7 +494,7 @@ impl<'a> World<'a> {
         let thread = kernel.current as usize;
         let child = Pid::from_raw(kernel.processes[kernel.process()].real as i32);
         let random = [kernel.chance(), kernel.chance()];
-        if birth::exec(child, thread, self.state, random)? {
+        if birth::exec(child, thread, self.state, random, self.inherited.placement)? {
             self.state.kernel.executed();
             self.name(thread, child);
             let kernel = &mut self.state.kernel;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_engine::protocol::options;
 use squall_engine::units;
-use squall_simulated::internal::{Listings, Visit, fix_listings, limit_faults, visit};
+use squall_simulated::internal::{Listings, Visit, fix_listings, limit_faults, use_own_addresses, visit};
 use squall_simulated::{Controls, Named, PROVIDER, Simulated};
 
 use super::ProviderKind;
@@ -57,6 +57,9 @@ pub struct SimulationOptions {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub observe_requests: bool,
+    /// Whether programs get the addresses that they have in a container. A replay sets it as the stored run had it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub own_addresses: bool,
     /// Names of the nodes, if they are not to be numbered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,
@@ -123,6 +126,7 @@ impl SimulationOptions {
         let mut controls = Controls::default();
         controls.branches = self.branches.iter().map(|branch| (branch.at, branch.seed)).collect();
         fix_listings(&mut controls, self.listings.clone());
+        use_own_addresses(&mut controls, self.own_addresses);
         limit_faults(&mut controls, self.only_faults.clone());
         self.amendment.iter().for_each(|amendment| amendment.apply(&mut controls));
         if let Some(inspect) = &self.inspect {

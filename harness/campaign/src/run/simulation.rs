@@ -80,8 +80,8 @@ pub(super) async fn run(
         discard(&mut controls);
     }
     if let Some(snapshots) = judging.simulator.snapshots.clone() {
-        let given =
-            serde_json::to_vec(&(&handover, &options.listings)).map_err(|e| Error::Broken(e.to_string()))?;
+        let given = serde_json::to_vec(&(&handover, &options.listings, options.own_addresses))
+            .map_err(|e| Error::Broken(e.to_string()))?;
         use_snapshots(&mut controls, snapshots, given);
     }
     squall_simulated::run_with(engine, spec.dir, handover.plan.seed, controls, move || stop.is_stopped())

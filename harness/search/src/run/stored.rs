@@ -17,6 +17,7 @@ use squall_nemesis::Origin;
 use squall_reports::{Results, RunResult};
 use squall_secrets::{Secret, find};
 use squall_simulated::Inputs;
+use squall_simulated::internal::Machine;
 
 /// A run loaded from the store.
 #[derive(Debug)]
@@ -56,9 +57,11 @@ impl Stored {
         let mut plan: RunPlan =
             parse_plan(&read("run.yaml")?).map_err(|e| broken("run.yaml", e.to_string()))?;
         plan.find_moved_files(&dir);
-        // A repetition does not stop for a debugger just because the stored run did.
         let mut simulation = plan.simulation();
-        if simulation.inspect.take().is_some() {
+        // A run from a container gets the same addresses outside of one.
+        simulation.own_addresses |= Machine::of(&dir).has_own_addresses();
+        // A repetition does not stop for a debugger just because the stored run did.
+        if simulation.inspect.take().is_some() || simulation.own_addresses {
             plan.set_simulation(&simulation);
         }
         let results: Results = serde_json::from_str(&read("results.json")?)

@@ -44,9 +44,17 @@ pub fn patched_sites(pc: u64, word: &dyn Fn(u64) -> Option<u64>) -> Vec<u64> {
     MOVED_LENGTHS.iter().filter_map(site).collect()
 }
 
-/// None are listed: the flags in `/proc/cpuinfo` also change with the kernel and its mitigations.
+/// The features by which the C library, Go, the JVM and V8 choose their code. They come from `cpuid`, because the flags in
+/// `/proc/cpuinfo` also change with the kernel and its mitigations.
 pub fn features() -> Vec<&'static str> {
-    Vec::new()
+    macro_rules! present {
+        ($($name:tt)*) => { [$(std::arch::is_x86_feature_detected!($name).then_some($name)),*] };
+    }
+    let present = present!(
+        "sse2" "ssse3" "sse4.1" "sse4.2" "sse4a" "popcnt" "lzcnt" "movbe" "bmi1" "bmi2" "adx" "aes" "pclmulqdq" "sha" "ermsb"
+        "avx" "f16c" "fma" "avx2" "gfni" "vaes" "vpclmulqdq" "avx512f" "avx512bw" "avx512dq" "avx512vl" "avx512vbmi" "avx512fp16"
+    );
+    present.into_iter().flatten().collect()
 }
 
 /// Programs see the real processor in `cpuid`, so they get its features here too, except for random numbers.

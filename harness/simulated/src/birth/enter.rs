@@ -12,6 +12,7 @@ use squall_arch::{Registers, SYSCALL};
 use squall_kernel::arch::{self, Frame};
 use squall_kernel::{CODE, RESERVED, Shared, Stack};
 
+use super::addresses::{self, Placement};
 use super::wait;
 use crate::memory::{SHIM, STATE, State};
 
@@ -24,11 +25,15 @@ fn poke(child: Pid, at: u64, value: u64) -> io::Result<()> {
 }
 
 /// Maps shim and shared memory into a program that is held before its first instruction, and lets it begin in the shim.
-pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 2]) -> io::Result<()> {
+pub(super) fn enter(
+    child: Pid,
+    thread: usize,
+    state: &mut State,
+    random: [u64; 2],
+    placement: Placement,
+) -> io::Result<()> {
     ptrace::setoptions(child, ptrace::Options::PTRACE_O_EXITKILL)?;
     let begin = Registers::of(child.as_raw())?;
-    let ids = state.kernel.ids(state.kernel.threads[thread].process.into());
-    set_auxiliary(child, begin.sp(), random, ids)?;
     let code = peek(child, begin.pc())?;
     let mut call = code.to_le_bytes();
     call[..SYSCALL.len()].copy_from_slice(SYSCALL);
@@ -49,6 +54,12 @@ pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 
         *RESERVED.start() + 1,
     )?;
     poke(child, begin.pc(), code)?;
+    let begin = match placement {
+        Placement::ByLinux => begin,
+        Placement::BySquall => addresses::fix(child, begin)?,
+    };
+    let ids = state.kernel.ids(state.kernel.threads[thread].process.into());
+    set_auxiliary(child, begin.sp(), random, ids)?;
 
     crate::stall::set_frame(&mut state.stacks[thread], Frame::first(thread, begin.pc(), begin.sp()));
     let top = STATE + (offset_of!(Shared, stacks) + (thread + 1) * size_of::<Stack>()) as u64;
@@ -69,7 +80,12 @@ pub(super) fn stopped(child: Pid) -> io::Result<()> {
 /// Lets the program map a file: address, length, protection.
 fn map(child: Pid, begin: &Registers, what: [u64; 3], flags: i32, file: u64) -> io::Result<()> {
     let ([address, len, protection], flags) = (what, (flags | libc::MAP_FIXED_NOREPLACE) as u64);
-    begin.calling(libc::SYS_mmap, [address, len, protection, flags, file, 0]).store(child.as_raw())?;
+    call(child, begin, libc::SYS_mmap, [address, len, protection, flags, file, 0])
+}
+
+/// Lets the program make a system call. `at` points to the instruction for one.
+pub(super) fn call(child: Pid, at: &Registers, number: i64, arguments: [u64; 6]) -> io::Result<()> {
+    at.calling(number, arguments).store(child.as_raw())?;
     ptrace::step(child, None)?;
     stopped(child)?;
     Registers::of(child.as_raw())?.result().map(drop)

@@ -25,7 +25,7 @@ use squall_kernel::address::{self, Addresses, HARNESS};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use crate::root::addresses_of;
-use crate::{arch, fence, memory, within};
+use crate::{arch, birth, fence, memory, within};
 use links::SimulatedLinks;
 pub use named::Named;
 use node::SimulatedNode;
@@ -55,7 +55,10 @@ impl Provider for Simulated {
         } else if is_inside() {
             None
         } else {
-            (!fence::is_possible()).then_some(fence::MISSING).or_else(memory::lacks_addresses)
+            (!fence::is_possible())
+                .then_some(fence::MISSING)
+                .or_else(memory::lacks_addresses)
+                .or_else(birth::cannot_be_fixed)
         };
         let exposure = if is_inside() { None } else { *EXPOSURE };
         let probe = |capability| Probe {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::machine::Machine;
 use super::uncontrolled;
 use crate::arch::{UNCONTROLLED, Uncontrolled};
+use crate::birth::Placement;
 use crate::root::{COPIES, Listing, ROOTS, Surroundings};
 
 /// The file's name in a run's folder.
@@ -89,13 +90,13 @@ pub(super) struct Recorder {
 }
 
 impl Recorder {
-    pub fn new(dir: &Path) -> io::Result<Recorder> {
+    pub fn new(dir: &Path, placement: Placement) -> io::Result<Recorder> {
         let squall = std::fs::metadata(SQUALL).ok();
         Ok(Recorder {
             dir: dir.canonicalize()?,
             inputs: Inputs {
                 squall: own_digest().unwrap_or_default(),
-                machine: Machine::here(),
+                machine: Machine::with(placement),
                 ..Inputs::default()
             },
             squall: squall.as_ref().map(version),
@@ -256,7 +257,7 @@ mod tests {
     fn a_new_link_to_squall_does_not_make_it_an_input() {
         let own = std::env::current_exe().unwrap();
         let dir = tempfile::tempdir_in(own.parent().unwrap()).unwrap();
-        let mut recorder = Recorder::new(dir.path()).unwrap();
+        let mut recorder = Recorder::new(dir.path(), Placement::ByLinux).unwrap();
         std::fs::hard_link(&own, dir.path().join("link")).unwrap();
         recorder.started(std::process::id(), false);
         assert!(!recorder.inputs.files.contains_key(own.to_str().unwrap()), "{:?}", recorder.inputs.files);

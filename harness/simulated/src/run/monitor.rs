@@ -20,6 +20,7 @@ use super::trace::{self, Trace};
 use super::visit::{Visit, Visitor};
 use crate::Failed;
 use crate::backtrace::Symbols;
+use crate::birth::Placement;
 use crate::disk::Loss;
 use crate::recording::Recording;
 use crate::root::{Listings, Surroundings};
@@ -49,6 +50,8 @@ pub struct Controls {
     pub(crate) amendment: Option<Arc<PlanChange>>,
     pub(crate) sequel: Option<Arc<DeferredPlan>>,
     pub(crate) trace_level: TraceLevel,
+    /// Whether squall places programs in memory even if Linux would.
+    pub(crate) own_addresses: bool,
     /// Whether the calls and the inputs are not recorded, because no run will be compared with this one.
     pub(crate) is_discarded: bool,
     pub(crate) namer: Option<Namer>,
@@ -92,6 +95,7 @@ pub(crate) struct Monitor {
     only_faults: Option<BTreeSet<u32>>,
     sequel: Option<Arc<DeferredPlan>>,
     trace_level: TraceLevel,
+    own_addresses: bool,
     tap: Option<Tap>,
     activity: Option<crate::activity::Recorder>,
     symbols: Symbols,
@@ -121,6 +125,7 @@ impl Monitor {
             dropped_faults: controls.dropped_faults,
             amendment: controls.amendment,
             trace_level: controls.trace_level,
+            own_addresses: controls.own_addresses,
             tap: (controls.trace_level == TraceLevel::Everything).then(Tap::default),
             activity: (controls.trace_level == TraceLevel::Everything).then(Default::default),
             symbols: Symbols::default(),
@@ -139,13 +144,17 @@ impl Monitor {
         self.visitor.saw(start);
     }
 
+    pub fn placement(&self) -> Placement {
+        Placement::here(self.own_addresses)
+    }
+
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
     /// Makes [`Monitor::finish`] write the run's inputs. It must see the run from its start.
     pub fn record_inputs(&mut self) -> io::Result<()> {
-        self.inputs = Some(Recorder::new(&self.dir)?);
+        self.inputs = Some(Recorder::new(&self.dir, self.placement())?);
         Ok(())
     }
 

@@ -232,7 +232,9 @@ impl<'a> Session<'a> {
             |simulation, around| {
                 self.forget();
                 let mut monitor = self.monitor(request)?;
-                let base = self.base.insert(Base::new(&run, &self.folder).map_err(not_created)?);
+                let base = self
+                    .base
+                    .insert(Base::new(&run, &self.folder, monitor.placement()).map_err(not_created)?);
                 let mut course =
                     Course { run: &run, request, monitor: &mut monitor, snapshots: &mut self.snapshots };
                 let world = World::begin(base, simulation, std::mem::take(around))?;

@@ -6,6 +6,8 @@ use crate::campaign::fnv;
 use crate::{Refused, Registry};
 
 const DESCRIPTION: &str = "target.yaml";
+/// The folder in which a system has the package of its workload.
+const PACKAGE: &str = "squall";
 const IN_CACHE: &str = "squall/systems";
 const SYSTEMS: &[System] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
 
@@ -83,19 +85,36 @@ impl System {
         let cache = cache().ok_or_else(|| unusable("HOME is not set".into()))?;
         let parent = cache.join(format!("{:016x}", fnv(&contents)));
         let folder = parent.join(self.name);
-        if !folder.is_dir() {
-            // Other processes must see all files or none.
+        if !self.is_whole_in(&folder) {
+            // Other processes must not see half of a file.
             let partial = parent.join(format!(".{}-{:?}", std::process::id(), std::thread::current().id()));
             let written = std::fs::create_dir_all(&partial).and_then(|()| self.write(&partial));
-            if let Err(e) = written.and_then(|()| std::fs::rename(&partial, &folder)) {
-                std::fs::remove_dir_all(&partial).ok();
-                if !folder.is_dir() {
-                    return Err(unusable(format!("{}: {e}", parent.display())));
-                }
+            let moved = written.and_then(|()| move_missing(&partial, &folder));
+            std::fs::remove_dir_all(&partial).ok();
+            if let Some(e) = moved.err().filter(|_| !self.is_whole_in(&folder)) {
+                return Err(unusable(format!("{}: {e}", parent.display())));
             }
         }
         Ok(folder)
     }
+
+    /// Tools that trim caches remove files and leave their folders.
+    fn is_whole_in(&self, folder: &Path) -> bool {
+        let package = squall_targets::external::package_for(self.files);
+        self.files.iter().all(|(name, _)| folder.join(name).is_file())
+            && package.iter().all(|(name, _)| folder.join(PACKAGE).join(name).is_file())
+    }
+}
+
+/// Moves what `to` lacks. The rest stays, because a run may be using it, and `install` may have added files.
+fn move_missing(from: &Path, to: &Path) -> std::io::Result<()> {
+    if to.symlink_metadata().is_err() && std::fs::rename(from, to).is_ok() || to.is_file() {
+        return Ok(());
+    }
+    std::fs::read_dir(from)?.try_for_each(|entry| {
+        let name = entry?.file_name();
+        move_missing(&from.join(&name), &to.join(&name))
+    })
 }
 
 #[cfg(test)]

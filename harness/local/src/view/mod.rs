@@ -30,6 +30,7 @@ mod tree;
 
 use std::fs;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
@@ -115,9 +116,24 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     let view = tree.view();
     drop((tree, shown, data));
     change_root(&root).map_err(Failed::at("entering a node's root"))?;
+    plan.visible.iter().chain([&node.data]).for_each(|path| open_way_to(path, &node.data));
     std::env::set_current_dir(&node.data)
         .map_err(failed(format!("entering the data directory {}", node.data.display())))?;
     Ok(view)
+}
+
+/// Lets every user of the node pass the folders of other users on the way to `path`, such as a home of mode 750 under
+/// `sudo`. A program that gives up root could not reach its files otherwise. Outside of `data`, only the node's own layer changes.
+fn open_way_to(path: &Path, data: &Path) {
+    const PASS: u32 = 0o005;
+    for folder in path.canonicalize().iter().flat_map(|path| path.ancestors()) {
+        let is_closed = |it: &fs::Metadata| it.is_dir() && it.uid() != 0 && it.mode() & PASS != PASS;
+        let is_shared = || data.canonicalize().map_or(true, |data| folder.starts_with(data));
+        if let Some(closed) = folder.metadata().ok().filter(|it| is_closed(it) && !is_shared()) {
+            // A folder that is shown read-only stays closed, and the program that needs it says so.
+            fs::set_permissions(folder, fs::Permissions::from_mode(closed.mode() | PASS)).ok();
+        }
+    }
 }
 
 /// Gives this process, in its fresh mount namespace, a copy of the machine's files that ends with it. Unlike a node, it keeps the

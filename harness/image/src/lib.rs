@@ -40,6 +40,7 @@ pub use users::User;
 pub mod internal {
     pub use crate::paths::resolve;
     pub use crate::prune::{Cached, cached, remove};
+    pub use crate::registry::agent;
 }
 
 /// Receives a line of text before each step that may take long.

@@ -21,6 +21,7 @@ mod tests;
 /// What the command line needs beyond the stable API.
 pub mod internal {
     pub use crate::explain::{ExplainOptions, explain, export};
+    pub use crate::hunt::Merged;
     pub use crate::hunt::verdict::blind::doubt_about_checks;
     pub use crate::replay::step_of;
     pub use crate::visit::{Look, Sight, visit};

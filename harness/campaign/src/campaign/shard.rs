@@ -12,8 +12,13 @@ pub struct Shard {
     pub of: u32,
 }
 
-/// The environment variable that holds a pod's index, from 0, in a Kubernetes Indexed Job.
-const JOB_INDEX: &str = "JOB_COMPLETION_INDEX";
+/// The variables with the index of a job in Kubernetes, Slurm and AWS Batch, each with the one that has the lowest index if
+/// that need not be 0.
+const JOB_INDEXES: [(&str, Option<&str>); 3] = [
+    ("JOB_COMPLETION_INDEX", None),
+    ("SLURM_ARRAY_TASK_ID", Some("SLURM_ARRAY_TASK_MIN")),
+    ("AWS_BATCH_JOB_ARRAY_INDEX", None),
+];
 
 impl Shard {
     /// Whether the run at `index` belongs to this shard. Runs are assigned round-robin, so that shards get a similar
@@ -22,13 +27,19 @@ impl Shard {
         index as u64 % u64::from(self.of) == u64::from(self.part - 1)
     }
 
-    fn read(text: &str, job: impl FnOnce() -> Option<String>) -> Result<Shard, String> {
+    fn read(text: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Shard, String> {
         let wrong = || format!("`{text}` is not a valid shard; write for example 2/5 for the second of five");
         let (part, of) = text.split_once('/').ok_or_else(wrong)?;
         let of: u32 = of.parse().map_err(|_| wrong())?;
         let part: u32 = if part == "job" {
-            let index = job().and_then(|i| i.parse::<u32>().ok());
-            index.ok_or_else(|| format!("`job` in `{text}` needs a number in {JOB_INDEX}"))?.saturating_add(1)
+            let number = |name: &str| variable(name)?.parse::<u32>().ok();
+            let index = JOB_INDEXES
+                .iter()
+                .find_map(|(index, lowest)| number(index)?.checked_sub(lowest.map_or(Some(0), number)?));
+            let names = JOB_INDEXES.map(|(name, _)| name).join(", ");
+            index
+                .ok_or_else(|| format!("`job` in `{text}` needs a number in one of {names}"))?
+                .saturating_add(1)
         } else {
             part.parse().map_err(|_| wrong())?
         };
@@ -42,9 +53,9 @@ impl Shard {
 impl FromStr for Shard {
     type Err = String;
 
-    /// Parses `2/5`, or `job/5`, which takes the shard's number from a Kubernetes Indexed Job.
+    /// Parses `2/5`, or `job/5`, which takes the shard's number from a Kubernetes Indexed Job, a Slurm array or AWS Batch.
     fn from_str(text: &str) -> Result<Self, String> {
-        Shard::read(text, || std::env::var(JOB_INDEX).ok())
+        Shard::read(text, |name| std::env::var(name).ok())
     }
 }
 
@@ -78,9 +89,17 @@ mod tests {
     }
 
     #[test]
-    fn an_indexed_job_counts_from_zero() {
-        assert_eq!(Shard::read("job/4", || Some("3".into())), Ok(Shard { part: 4, of: 4 }));
-        assert!(Shard::read("job/4", || None).unwrap_err().contains("JOB_COMPLETION_INDEX"));
-        assert!(Shard::read("job/4", || Some("4".into())).is_err());
+    fn a_job_counts_from_its_lowest_index() {
+        let read = |all: &[(&str, &str)]| {
+            Shard::read("job/4", |name| all.iter().find(|it| it.0 == name).map(|it| it.1.into()))
+        };
+        assert_eq!(read(&[("JOB_COMPLETION_INDEX", "3")]), Ok(Shard { part: 4, of: 4 }));
+        assert_eq!(read(&[("AWS_BATCH_JOB_ARRAY_INDEX", "0")]), Ok(Shard { part: 1, of: 4 }));
+        assert_eq!(
+            read(&[("SLURM_ARRAY_TASK_ID", "4"), ("SLURM_ARRAY_TASK_MIN", "1")]),
+            Ok(Shard { part: 4, of: 4 })
+        );
+        assert!(read(&[]).unwrap_err().contains("JOB_COMPLETION_INDEX"));
+        assert!(read(&[("JOB_COMPLETION_INDEX", "4")]).is_err());
     }
 }

@@ -80,17 +80,26 @@ pub(crate) struct MoreHuntArgs {
     /// Append the new findings to the file of --known
     #[arg(long, requires = "known")]
     pub update_known: bool,
-    /// Carry over the seeds and the findings of the hunts in this folder. Repeat for several
+    /// Carry over the seeds and the findings of the hunts in this folder or place. Repeat for several
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
     pub from: Vec<PathBuf>,
-    /// Run only shard M of N, counted from 1; job/N takes M from a Kubernetes Indexed Job
+    /// Run only shard M of N, counted from 1; job/N takes M from a Kubernetes Indexed Job, a Slurm array or AWS Batch
     #[arg(long, value_name = "M/N", env = "SQUALL_SHARD")]
     pub shard: Option<Shard>,
-    /// Run nothing, but merge the hunts in these folders into one report
+    /// Be one of many workers that meet in this folder or s3://BUCKET/PREFIX; implies --keep-going
+    #[arg(long, value_name = "PLACE", conflicts_with = "update_known")]
+    pub share: Option<PathBuf>,
+    /// Do not search, but merge the hunts in these folders or places into one report
     #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = [
-        "file", "target", "workload", "faults", "nodes", "seeds", "resume", "from", "provider",
+        "file", "target", "workload", "faults", "nodes", "seeds", "resume", "from", "provider", "share",
     ])]
     pub merge: Vec<PathBuf>,
+    /// With --merge, wait at most so long until each worker has ended or is lost
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "merge")]
+    pub wait: Option<Duration>,
+    /// With --merge, run each new finding again here [default: true for workers, false for other hunts]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", requires = "merge")]
+    pub verify: Option<bool>,
     /// Run plain consecutive seeds, without feedback from earlier runs
     #[arg(long)]
     pub no_guidance: bool,

@@ -9,9 +9,14 @@ use squall_cluster::{Capability, Probe, Provider};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::inert_lines;
 
+use super::readiness::try_a_run;
 use crate::args::{DoctorArgs, Format};
+use crate::campaign::ProviderChoice;
 use crate::output::{print, print_json};
 use crate::{Exit, Refused, Registry};
+
+const LOCAL: &str = "local";
+const SIMULATED: &str = squall_simulated::PROVIDER;
 
 #[derive(Serialize)]
 struct Document {
@@ -19,8 +24,17 @@ struct Document {
     provider: String,
     /// Whether runs are possible at all.
     ready: bool,
+    /// What became of a short run on this provider, and beside `local` in a simulation, which hunts use.
+    trials: Vec<Trial>,
     probes: Vec<Probe>,
     targets: Vec<Found>,
+}
+
+#[derive(Serialize)]
+struct Trial {
+    provider: String,
+    /// Why it broke; null if it did not.
+    error: Option<String>,
 }
 
 /// The availability of one target.
@@ -35,12 +49,25 @@ struct Found {
     asks: bool,
 }
 
-/// Probes the machine. Exit code 1 if it cannot make nodes, so that no run is possible.
+/// Probes the machine. Exit code 1 if no run is possible on the provider.
 pub fn doctor(registry: &Registry, args: &DoctorArgs) -> anyhow::Result<Exit> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.context("cannot start the async runtime")?;
-    let provider = args.provider.clone().unwrap_or_default().make().map_err(Refused::from)?;
-    let document = runtime.block_on(examine(registry, &*provider));
+    let choice = args.provider.clone().unwrap_or_default();
+    let provider = choice.make().map_err(Refused::from)?;
+    let mut document = runtime.block_on(examine(registry, &*provider));
+    // Real hosts and running clusters are not touched.
+    let tried = match choice.name() {
+        LOCAL => vec![choice, SIMULATED.parse::<ProviderChoice>().map_err(anyhow::Error::msg)?],
+        SIMULATED => vec![choice],
+        _ => Vec::new(),
+    };
+    for choice in tried.into_iter().skip(usize::from(!document.ready)) {
+        let provider = choice.name().to_owned();
+        let error = runtime.block_on(try_a_run(registry, choice)).err();
+        document.ready &= error.is_none() || provider != document.provider;
+        document.trials.push(Trial { provider, error });
+    }
     match args.format {
         Format::Json => print_json(&document)?,
         Format::Human => print(&text(&document))?,
@@ -69,6 +96,7 @@ async fn examine(registry: &Registry, provider: &dyn Provider) -> Document {
         schema_version: SCHEMA_VERSION,
         provider: provider.name().to_owned(),
         ready: !lacks_nodes,
+        trials: Vec::new(),
         probes,
         targets,
     }
@@ -92,9 +120,28 @@ fn text(document: &Document) -> String {
         };
         let _ = writeln!(out, "  {mark}  {:13} {}", target.name, target.finding);
     }
-    let verdict = match document.ready {
-        true => "Ready: `squall run` works here.\n",
-        false => "Not ready: nodes cannot be created; see above.\n",
+    for (place, Trial { provider, error }) in document.trials.iter().enumerate() {
+        let (head, mark) = (
+            if place == 0 { "A short run:\n" } else { "" },
+            if error.is_none() { "ok     " } else { "BROKE  " },
+        );
+        let _ = writeln!(
+            out,
+            "{head}  {mark}  {}",
+            format!("{provider:13} {}", error.as_deref().unwrap_or_default()).trim_end()
+        );
+    }
+    let simulates = document.trials.iter().any(|it| it.provider == SIMULATED && it.error.is_none());
+    let verdict = match (document.ready, &*document.provider) {
+        (true, SIMULATED) => "Ready: `squall hunt` and `squall run --provider simulated` work here.\n",
+        (true, LOCAL) if !simulates => {
+            "Ready: `squall run` works here. Simulations do not, so hunts are slower.\n"
+        }
+        (true, _) => "Ready: `squall run` works here.\n",
+        (false, _) if simulates => {
+            "Not ready for `local`; see above. `squall hunt` and `squall run --provider simulated` work here.\n"
+        }
+        (false, _) => "Not ready: nodes cannot be created; see above.\n",
     };
     out.push_str(verdict);
     // Escape the text, because version strings come from external programs.

@@ -8,6 +8,7 @@ mod list;
 mod manual;
 mod one;
 mod options;
+mod readiness;
 mod schema;
 mod trial;
 

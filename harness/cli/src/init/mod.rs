@@ -1,6 +1,7 @@
 //! `squall init`: writes descriptions, a workload, a CI workflow and a skill for coding agents into a project.
 
 mod description;
+mod job;
 mod project;
 mod runner;
 mod servers;
@@ -37,6 +38,9 @@ struct InitArgs {
     /// Run the project's databases from this machine's packages, even if it has a Compose file
     #[arg(long)]
     no_compose: bool,
+    /// Write only the file that runs a hunt on many machines
+    #[arg(long, value_name = "ENGINE", conflicts_with = "no_compose")]
+    job: Option<job::Engine>,
 }
 
 pub(crate) fn command() -> clap::Command {
@@ -45,14 +49,18 @@ pub(crate) fn command() -> clap::Command {
 }
 
 pub(crate) fn init(flags: &ArgMatches) -> anyhow::Result<Exit> {
-    let InitArgs { dir: given, no_compose } = InitArgs::from_arg_matches(flags)?;
+    let InitArgs { dir: given, no_compose, job } = InitArgs::from_arg_matches(flags)?;
     let dir =
         given.canonicalize().ok().filter(|dir| dir.is_dir()).ok_or_else(|| {
             Refused(format!("{} is not a folder; name that of your project", given.display()))
         })?;
     let files = Files::of(&dir);
-    let (stack, runners) = (Stack::of(&files, !no_compose)?, Runner::all_in(&files));
     let is_described = description::is_described(&dir) && !files.has(DESCRIPTION);
+    let subject = if is_described { "." } else { DESCRIPTION };
+    if let Some(engine) = job {
+        return job::write(&dir, engine, (is_described || files.has(DESCRIPTION)).then_some(subject));
+    }
+    let (stack, runners) = (Stack::of(&files, !no_compose)?, Runner::all_in(&files));
     if is_described && no_compose {
         return Err(Refused::new(
             "the Compose file has `x-squall`, which a new description would hide; leave out `--no-compose`",
@@ -68,7 +76,6 @@ pub(crate) fn init(flags: &ArgMatches) -> anyhow::Result<Exit> {
     } else if matches!(stack, Stack::Compose(..)) && !is_described {
         say("If its images cannot be pulled here, `--no-compose` uses this machine's packages instead.");
     }
-    let subject = if is_described { "." } else { DESCRIPTION };
     let language = runners.first().map_or(Language::Python("python3".to_owned()), |it| it.language.clone());
     let workload = Workload::of(&language, &files);
     let mut texts = vec![workflow(&dir, &runners, subject)];

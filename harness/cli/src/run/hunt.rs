@@ -7,7 +7,8 @@ use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Finding, HarmResult, NoticeKind, Shrinking, annotations, commands, job_summary};
 use squall_reports::text::{counted, gist, seconds, shorten};
-use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
+use squall_search::internal::Merged;
+use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary};
 
 use super::conclude::report_to_github;
 use super::{Console, interruptible};
@@ -32,7 +33,13 @@ pub(crate) fn hunt_with(registry: &Registry, args: &HuntArgs, more: &MoreHuntArg
         Ok(summary.exit)
     };
     if !more.merge.is_empty() {
-        return conclude(merge_hunts(&more.merge, &options, &Console)?);
+        let mut merged = Merged::of(&more.merge, &options, &Console)?;
+        return runtime()?.block_on(interruptible(async |stop| {
+            if more.verify.unwrap_or(merged.has_workers()) {
+                merged.verify(registry, stop, &Console).await?;
+            }
+            conclude(merged.conclude(&options, &Console)?)
+        }));
     }
     let run_args = RunArgs {
         provider: more.provider.clone(),
@@ -69,6 +76,8 @@ fn options(args: &HuntArgs, more: &MoreHuntArgs) -> HuntOptions {
     options.update_known = more.update_known;
     options.from.clone_from(&more.from);
     options.shard = more.shard;
+    options.share.clone_from(&more.share);
+    options.wait = more.wait;
     options.harms = !more.no_harms;
     options.second_opinion = !more.no_second_opinion;
     options
@@ -93,6 +102,7 @@ pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
     print_unreached(summary);
     summary.report.tried.sentence().iter().for_each(|line| note(line));
     harm_lines(&summary.report.harms).iter().for_each(|line| say(line));
+    summary.report.workers_sentence().iter().for_each(|line| note(line));
     summary.report.doubts.iter().for_each(|doubt| say(&doubt.reason));
     match summary.kept_going {
         true => print_findings(summary, status),
@@ -194,6 +204,7 @@ fn print_findings(summary: &HuntSummary, status: &str) {
                 finding.story.iter().for_each(|story| say(&story.text()));
                 finding.real_kernel.iter().for_each(|it| say(&format!("       {}", it.sentence())));
             }
+            finding.verification.iter().for_each(|it| say(&format!("       {}", it.sentence())));
             commands(finding, &summary.store).iter().for_each(|command| say(&format!("       {command}")));
         } else if finding.runs > 0 {
             note(&format!("known  {seen}"));
@@ -202,8 +213,20 @@ fn print_findings(summary: &HuntSummary, status: &str) {
         }
     }
     let pending = report.new_findings().filter(|finding| finding.shrinking == Shrinking::Pending).count();
-    if pending > 0 && report.merged.is_empty() {
-        note(&format!("{} not shrunk yet; `--resume` does that", counted(pending as u64, "finding")));
+    match (report.merged.is_empty(), report.workers.is_empty()) {
+        (true, false) => {
+            note("this is one worker's part; `squall hunt --merge PLACE` gives the result of all")
+        }
+        (true, true) if pending > 0 => {
+            note(&format!("{} not shrunk yet; `--resume` does that", counted(pending as u64, "finding")))
+        }
+        (false, false) if pending > 0 => {
+            note(&format!(
+                "{} not shrunk yet; a further worker does that",
+                counted(pending as u64, "finding")
+            ));
+        }
+        _ => {}
     }
     let verdict = match report.new_causes() {
         0 if report.is_inconclusive() => "inconclusive".to_owned(),

@@ -42,20 +42,35 @@ impl From<Error> for Failure {
     }
 }
 
+/// A client for the server at `url`, with the proxy and the certificates that a registry there would get. It follows no
+/// redirects, and gives up if the server is silent for so long.
+pub fn agent(url: &str, silence: Duration) -> Result<Agent> {
+    let uri = url.parse::<Uri>().unwrap_or_default();
+    configured(host(&uri), is_loopback(&uri), [silence; 2])
+}
+
+fn configured(host: &str, on_loopback: bool, [connect, silence]: [Duration; 2]) -> Result<Agent> {
+    let config = Agent::config_builder()
+        .tls_config(tls::config(host)?)
+        .proxy(ureq::Proxy::try_from_env().filter(|_| !on_loopback))
+        .user_agent(concat!("squall/", env!("CARGO_PKG_VERSION")))
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .timeout_resolve(Some(connect))
+        .timeout_connect(Some(connect))
+        .timeout_per_read(Some(silence))
+        .timeout_per_write(Some(silence));
+    Ok(config.build().into())
+}
+
 impl Http {
     pub fn new(registry: &str) -> Result<Self> {
         let on_loopback = registry.parse().is_ok_and(|uri| is_loopback(&uri));
-        let config = Agent::config_builder()
-            .tls_config(tls::config(registry)?)
-            .proxy(ureq::Proxy::try_from_env().filter(|_| !on_loopback))
-            .user_agent(concat!("squall/", env!("CARGO_PKG_VERSION")))
-            .http_status_as_error(false)
-            .max_redirects(0)
-            .timeout_resolve(Some(CONNECT_TIMEOUT))
-            .timeout_connect(Some(CONNECT_TIMEOUT))
-            .timeout_per_read(Some(SILENCE_TIMEOUT))
-            .timeout_per_write(Some(SILENCE_TIMEOUT));
-        Ok(Http { agent: config.build().into(), registry: registry.to_owned(), on_loopback })
+        Ok(Http {
+            agent: configured(registry, on_loopback, [CONNECT_TIMEOUT, SILENCE_TIMEOUT])?,
+            registry: registry.to_owned(),
+            on_loopback,
+        })
     }
 
     /// HTTPS, unless the host is on loopback and does not speak TLS at all.

@@ -19,6 +19,7 @@ use crate::manifest::{Blob, Blobs, Manifest};
 use crate::reference::{DOCKER_HUB, Reference, Version};
 use crate::{Progress, limits};
 use download::Download;
+pub use http::agent;
 use http::{Answer, Failure, Http, Response};
 use login::Login;
 

@@ -19,12 +19,13 @@ use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::internal::Snapshots;
 
 use super::cause::{cause, cause_of_run};
-use super::causes::{Causes, assign};
+use super::causes::{Causes, FaultKinds, assign};
 use super::extras::Extras;
 use super::groups::{Example, Groups};
 use super::guide::Pick;
 use super::mishaps;
 use super::observed::{Observed, observe};
+use super::shared::{Peers, Work};
 use crate::experiment::{Ended, Failure, FailureId, HUNG, Lab, Pace, Place, Runner, Slots};
 use crate::run::signature::{Symptom, has_only_lines, symptoms};
 use crate::run::stored::history;
@@ -64,6 +65,10 @@ pub(super) struct Shared<'a> {
     pub for_causes: Option<Extras>,
     /// The started clusters that runs share.
     pub starts: RefCell<Slots>,
+    /// The other workers, if the hunt is shared.
+    pub peers: Option<Peers>,
+    /// The faults that their findings were shown to need, until the loop has looked at them.
+    pub explained_elsewhere: RefCell<Vec<(String, FaultKinds)>>,
 }
 
 /// A run in progress.
@@ -107,6 +112,23 @@ pub(super) struct Attempt {
     pub further_cpu: Duration,
 }
 
+impl Attempt {
+    /// What the run could be the example of, the most important first.
+    pub fn shown(&self) -> Vec<(Example, String)> {
+        let is_problem = matches!(self.run.outcome, RunOutcome::Error | RunOutcome::Unknown);
+        let problem =
+            is_problem.then(|| (Example::Problem, cause_of_run(&self.run.reason, &self.observed.reasons)));
+        let notices =
+            self.observed.mishaps.notices.iter().map(|it| (Example::of_notice(it), mishaps::key(it)));
+        self.naming
+            .iter()
+            .map(|it| (Example::New, it.signature.clone()))
+            .chain(problem)
+            .chain(notices)
+            .collect()
+    }
+}
+
 /// A run whose files are in the hunt's folder.
 pub(super) struct Kept {
     pub run: RunResult,
@@ -119,6 +141,24 @@ pub(super) struct Kept {
 impl Shared<'_> {
     pub fn groups(&self) -> RefMut<'_, Groups> {
         self.groups.borrow_mut()
+    }
+
+    /// Takes in what the other workers were last seen to know.
+    pub fn take_in(&self) {
+        if let Some(peers) = &self.peers {
+            let needs = peers.take_in(&mut self.groups(), &mut self.causes.borrow_mut());
+            self.explained_elsewhere.borrow_mut().extend(needs);
+        }
+    }
+
+    /// Asks whether other workers have met these already.
+    async fn look_up(&self, shown: impl FnOnce() -> Vec<(Example, String)>) {
+        if let Some(peers) = &self.peers {
+            peers
+                .look_up(shown().iter().map(|(kind, name)| Work::Example(*kind, name).topic()).collect())
+                .await;
+            self.take_in();
+        }
     }
 
     /// Executes a run until it ends or `halt` is raised. Returns `None` if it is to be tried again by a resumed hunt.
@@ -147,6 +187,10 @@ impl Shared<'_> {
             if observed.sometimes.is_only_doubt {
                 run.outcome = RunOutcome::Pass;
             }
+            self.look_up(|| {
+                observed.symptoms.iter().map(|it| (Example::New, it.signature.clone())).collect()
+            })
+            .await;
             let further_cpu = self.add_cause(&pick, &run, &mut observed, (took, cpu)).await?;
             self.look_past_known(&mut run, &mut observed, &reasons);
             // An error explains whatever the checks lack.
@@ -165,7 +209,13 @@ impl Shared<'_> {
                 cpu,
                 further_cpu,
             };
-            self.confirm(&mut attempt).await?.then_some(attempt)
+            self.look_up(|| attempt.shown()).await;
+            let counts = self.confirm(&mut attempt).await?;
+            if let Some(peers) = self.peers.as_ref().filter(|_| attempt.kept.is_some()) {
+                // Another worker may have sent the same example meanwhile.
+                peers.read_board().await;
+            }
+            counts.then_some(attempt)
         } else if has_hung {
             (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
             let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());

@@ -90,6 +90,15 @@ impl Causes {
         }
     }
 
+    /// Only the findings that have the symptom of this signature.
+    pub fn about(&self, signature: &str) -> Causes {
+        let own = self.all.get_key_value(symptom_of(signature));
+        Causes {
+            all: own.into_iter().map(|(symptom, all)| (symptom.clone(), all.clone())).collect(),
+            ..Causes::default()
+        }
+    }
+
     /// Adds a finding from its signature, if that says what it needs.
     pub fn add_named(&mut self, signature: &str) {
         if let Some((symptom, needed)) = signature.rsplit_once(MARK) {

@@ -7,12 +7,15 @@ use std::path::{Path, PathBuf};
 use squall_campaign::{Refused, home};
 use squall_engine::Error;
 use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking, Tried};
+use squall_share::Place;
 
 use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
 use super::record::{MANIFEST, REPORT, Record, State};
+use super::shared::gather::Gathered;
+use super::shared::sum;
 use super::verdict::blind::add_test;
-use super::verdict::doubts_about_runs;
+use super::verdict::doubts_of_part;
 use super::{coverage, mishaps};
 
 /// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
@@ -56,6 +59,25 @@ fn read(dir: &Path) -> anyhow::Result<Record> {
     Ok(record)
 }
 
+/// The hunts of `--from`.
+#[derive(Debug)]
+pub(super) struct Earlier {
+    folders: Vec<PathBuf>,
+    places: Vec<PathBuf>,
+}
+
+impl Earlier {
+    pub fn at(paths: &[PathBuf]) -> Result<Earlier, Refused> {
+        let (places, others): (Vec<_>, Vec<_>) =
+            paths.iter().map(|path| home::expand(path)).partition(|it| Place::is_at(it));
+        Ok(Earlier { folders: find(&others, "--from")?, places })
+    }
+
+    pub fn len(&self) -> usize {
+        self.folders.len() + self.places.len()
+    }
+}
+
 /// What a new hunt inherits.
 #[derive(Debug, Default)]
 pub(super) struct Inheritance {
@@ -66,17 +88,21 @@ pub(super) struct Inheritance {
 
 impl Inheritance {
     /// What was tried counts only for hunts of one of these `targets`.
-    pub fn of(hunts: &[PathBuf], targets: &[String]) -> anyhow::Result<Inheritance> {
+    pub fn of(hunts: &Earlier, targets: &[String]) -> anyhow::Result<Inheritance> {
         let mut all = Inheritance::default();
-        // The hunts of one shard come one after the other.
+        // The hunts of one shard come one after the other, and workers run side by side.
         let mut ages = BTreeMap::new();
-        for dir in hunts.iter().rev().take(INHERITED_MAX) {
-            let mut record = read(dir)?;
+        let workers =
+            hunts.places.iter().map(|place| Gathered::some(place)).collect::<Result<Vec<_>, _>>()?;
+        let stored = hunts.folders.iter().rev().take(INHERITED_MAX).map(|dir| read(dir));
+        for record in workers.into_iter().flatten().map(Ok).chain(stored) {
+            let mut record = record?;
             let is_own = |hunted: &String| {
                 targets.iter().any(|name| format!("{hunted} ").starts_with(&format!("{name} ")))
             };
             if record.report.targets.iter().any(is_own) {
-                let age = ages.entry(record.report.shard).and_modify(|age| *age += 1).or_insert(1);
+                let line = record.report.worker().map(|it| it.id.clone()).or(record.report.shard);
+                let age = ages.entry(line).and_modify(|age| *age += 1).or_insert(1);
                 coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             } else {
                 (record.state.shares, record.state.behaviours) = Default::default();
@@ -157,7 +183,9 @@ fn name(record: &Record) -> String {
 
 /// Fills a new hunt with the sum of `parts`, and copies one example run of each finding.
 pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> {
-    let report = &mut into.report;
+    let (report, parts) = (&mut into.report, each_worker_once(parts));
+    // Workers agree on what a signature means, although only one of them has its story.
+    let mut of_workers: BTreeMap<String, (PathBuf, Finding)> = BTreeMap::new();
     report.progress = summed_progress(&parts);
     let (mut findings, mut copies) = (Vec::new(), BTreeMap::new());
     for part in parts {
@@ -166,6 +194,8 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         let Record { dir, report: other, state, .. } = part;
         absorb(&mut into.state, state);
         add_totals(report, &other);
+        let is_worker = other.worker().is_some();
+        report.workers.extend(other.workers);
         let mut take = |run: &Option<String>| copy_run(&dir, run.as_deref(), &into.dir, &mut copies);
         for mut problem in other.problems {
             problem.run = take(&problem.run)?;
@@ -176,14 +206,26 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             notice.run = if report.notices.iter().any(has_example) { None } else { take(&notice.run)? };
             mishaps::add(report, notice);
         }
-        findings.extend(other.findings.into_iter().map(|finding| (dir.clone(), finding)));
+        for finding in other.findings {
+            if !is_worker {
+                findings.push((dir.clone(), finding));
+                continue;
+            }
+            let (dir, finding) = match of_workers.remove(&finding.signature) {
+                None => (dir.clone(), finding),
+                Some((_, own)) if rank(&finding) > rank(&own) => (dir.clone(), combined(finding, own)),
+                Some((its, own)) => (its, combined(own, finding)),
+            };
+            of_workers.insert(finding.signature.clone(), (dir, finding));
+        }
     }
+    findings.extend(of_workers.into_values());
+    sum::complete(report);
     // Each finding of an unknown cause is compared with the known causes, before it joins others and loses their faults.
     findings.sort_by_key(|(_, finding)| needed(finding).is_none());
     for (dir, mut finding) in findings {
         let place = same_among(&mut finding, &mut report.findings);
         let own = place.map(|place| report.findings.remove(place));
-        let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
         let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
         if is_better {
             finding.run = copy_run(&dir, finding.run.as_deref(), &into.dir, &mut copies)?;
@@ -203,6 +245,34 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         (b.runs > 0).cmp(&(a.runs > 0)).then(a.first_after_seconds.total_cmp(&b.first_after_seconds))
     });
     Ok(())
+}
+
+/// Which of two hunts has the better example of a finding.
+fn rank(finding: &Finding) -> [bool; 4] {
+    let Finding { runs, run, shrinking, .. } = finding;
+    [*runs > 0, run.is_some(), *shrinking == Shrinking::Done, *shrinking != Shrinking::Pending]
+}
+
+/// A worker may be given both in its place and in its store. Its later report counts, or that of the place, which knows if it is lost.
+/// An earlier merge of the same workers is left out.
+fn each_worker_once(parts: Vec<Record>) -> Vec<Record> {
+    let mut places: BTreeMap<String, usize> = BTreeMap::new();
+    let mut kept: Vec<Record> = Vec::new();
+    for part in parts {
+        let place = part.report.worker().map(|it| *places.entry(it.id.clone()).or_insert(kept.len()));
+        match place.and_then(|place| kept.get_mut(place)) {
+            Some(same) if part.report.seconds >= same.report.seconds => *same = part,
+            Some(_) => {}
+            None => kept.push(part),
+        }
+    }
+    let is_repeated = |HuntReport { merged, workers, .. }: &HuntReport| {
+        !merged.is_empty()
+            && merged.len() == workers.len()
+            && workers.iter().all(|it| places.contains_key(&it.id))
+    };
+    kept.retain(|part| !is_repeated(&part.report));
+    kept
 }
 
 /// The faults that a finding was shown to need.
@@ -235,10 +305,15 @@ fn same_among(finding: &mut Finding, others: &mut [Finding]) -> Option<usize> {
 
 fn add_evidence(report: &mut HuntReport, part: &Record) {
     let (own, other) = (&mut report.evidence, &part.report);
-    let label = other.shard.as_ref().map_or_else(|| name(part), |shard| format!("shard {shard}"));
+    let label = match (other.worker(), &other.shard) {
+        (Some(worker), _) => format!("worker {}", worker.id),
+        (None, Some(shard)) => format!("shard {shard}"),
+        (None, None) => name(part),
+    };
     let labelled = |doubt: Doubt| Doubt { reason: format!("{label}: {}", doubt.reason), ..doubt };
-    own.of_parts.extend(doubts_about_runs(other).into_iter().map(labelled));
+    own.of_parts.extend(doubts_of_part(other).into_iter().map(labelled));
     match &other.evidence.shards[..] {
+        _ if other.worker().is_some() => {}
         [] => own.shards.extend(other.shard.clone().map(|shard| (shard, None))),
         shards => own.shards.extend_from_slice(shards),
     }
@@ -265,7 +340,7 @@ fn add_totals(report: &mut HuntReport, other: &HuntReport) {
     if !other.started.is_empty() && other.started < report.started {
         report.started.clone_from(&other.started);
     }
-    report.running |= other.running;
+    report.running |= other.running && other.worker().is_none();
     report.seconds = report.seconds.max(other.seconds);
     report.cpu_seconds += other.cpu_seconds;
     report.passed += other.passed;

@@ -7,11 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
+use squall_share::Topic;
 
 use super::cause::cause_of;
 use super::causes::without_case;
 use super::known::{Known, listed_name};
 use super::mishaps;
+use super::shared::Work;
 use crate::run::signature::Symptom;
 
 /// Further new signatures share the name [`OVERFLOW`], which bounds memory if crash messages are all different.
@@ -45,6 +47,10 @@ pub(super) struct Groups {
     names: BTreeMap<String, String>,
     /// The names that have an example or are getting one, for each kind of [`Example`].
     claimed: [BTreeSet<String>; 5],
+    /// What other workers have examples of.
+    pub elsewhere: BTreeSet<Topic>,
+    /// A finding that needs an example here all the same, because this worker is to explain it.
+    pub wanted: Option<String>,
 }
 
 impl Groups {
@@ -126,8 +132,13 @@ impl Groups {
 
     /// Whether the caller's run is to be kept as the example of `name`.
     pub fn claim(&mut self, kind: Example, name: &str) -> bool {
+        let is_needed = !self.is_elsewhere(kind, name) || self.wanted.as_deref() == Some(name);
         let claimed = &mut self.claimed[kind as usize];
-        claimed.len() < EXAMPLES_MAX[kind as usize] && claimed.insert(name.to_owned())
+        is_needed && claimed.len() < EXAMPLES_MAX[kind as usize] && claimed.insert(name.to_owned())
+    }
+
+    pub fn is_elsewhere(&self, kind: Example, name: &str) -> bool {
+        !self.elsewhere.is_empty() && self.elsewhere.contains(&Work::Example(kind, name).topic())
     }
 
     /// Lets another run become the example of `name`.

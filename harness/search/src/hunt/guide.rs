@@ -250,8 +250,13 @@ impl<'a> Guide<'a> {
         Some(Pick { recipe, plan, strategy: "seed", track: track.cloned(), shares_start })
     }
 
+    /// Makes a recipe one of the next runs.
+    pub fn retry_later(&mut self, recipe: Option<Recipe>) {
+        self.retries.extend(recipe);
+    }
+
     /// Builds a recipe, unless the run would be refused.
-    fn retry(&self, mut recipe: Recipe) -> Option<Pick> {
+    pub fn retry(&self, mut recipe: Recipe) -> Option<Pick> {
         let plan = recipe.build(self.space, self.can_branch);
         squall_engine::run::check(&plan.spec(self.registry, PathBuf::new()).ok()?).ok()?;
         plan.check_feasible(self.registry).ok()?;

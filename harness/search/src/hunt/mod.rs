@@ -6,7 +6,8 @@
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
 //! - `mishaps` counts what goes wrong without being a finding.
 //! - `harms` tries whether a test that has found nothing can fail, and `opinion` tries findings on the real kernel.
-//! - `record` is the hunt's folder; `earlier` reads those of other hunts.
+//! - `record` is the hunt's folder; `earlier` reads those of other hunts, and `merge` makes one of them.
+//! - `shared` makes it one worker among many.
 
 mod assertions;
 mod attempt;
@@ -25,6 +26,7 @@ mod harms;
 mod known;
 mod layout;
 mod ledger;
+mod merge;
 mod mishaps;
 mod observed;
 mod opinion;
@@ -35,6 +37,7 @@ mod record;
 mod same_cause;
 mod search;
 mod seeds;
+mod shared;
 mod shares;
 mod shrinker;
 mod sites;
@@ -46,7 +49,7 @@ mod tally;
 pub(crate) mod verdict;
 
 use std::cell::{Cell, RefCell};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::Value as Json;
@@ -62,15 +65,17 @@ use squall_reports::text::{counted, shorten};
 use crate::SearchObserver;
 use crate::experiment::Slots;
 use attempt::Shared;
-use earlier::Inheritance;
+use earlier::{Earlier, Inheritance};
 use extras::Extras;
 use groups::Groups;
 use guide::Guide;
 use known::Known;
 use record::Record;
 use search::Search;
+use shared::Peers;
 use space::Space;
 
+pub use merge::{Merged, merge_hunts};
 pub use options::HuntOptions;
 pub use space::Fixed;
 pub use summary::HuntSummary;
@@ -140,10 +145,16 @@ impl<'a> Hunt<'a> {
         stop: &Stop,
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<HuntSummary> {
-        let options =
-            &HuntOptions { shrink: options.shrink && !self.space.tries_crash_states(), ..options.clone() };
+        let mut options =
+            HuntOptions { shrink: options.shrink && !self.space.tries_crash_states(), ..options.clone() };
+        if options.share.is_some() {
+            // All workers must use one provider.
+            (options.keep_going, options.seed, self.fallback) =
+                (true, shared::first_seed(options.seed), None);
+        }
+        let options = &options;
         let known = Known::read(options.known.as_deref(), options.update_known)?;
-        let from = earlier::find(&options.from, "--from")?;
+        let from = Earlier::at(&options.from)?;
         if options.resume {
             let (_, manifest) = Record::newest(&home::expand(&options.store), options.shard)?;
             if manifest["provider"] == ProviderChoice::default().name()
@@ -181,7 +192,7 @@ impl<'a> Hunt<'a> {
         &self,
         options: &HuntOptions,
         known: &Known,
-        from: &[PathBuf],
+        from: &Earlier,
         stop: &Stop,
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<HuntSummary> {
@@ -194,6 +205,8 @@ impl<'a> Hunt<'a> {
         record.report.provider = self.provider.name().to_owned();
         observer.hunt_started(&record.dir, record.report.runs() as usize, self.space.dropped());
         self.begin_execution(&mut record, options, observer)?;
+        let peers =
+            options.share.as_ref().map(|place| self.join(place, &mut record, observer)).transpose()?;
         if let Some(added) = self.space.additions() {
             observer.hunt_noted(&added);
         }
@@ -239,10 +252,12 @@ impl<'a> Hunt<'a> {
             named_sites: RefCell::default(),
             for_causes: options.seeds.is_none().then(Extras::default),
             for_warnings: Extras::default(),
+            peers,
+            explained_elsewhere: RefCell::default(),
             starts: RefCell::new(Slots::new(&record.dir.join(attempt::SCRATCH))),
         };
         let mut search = Search::new(&shared, guide, record, options, observer);
-        let may_move = self.fallback.is_some() || self.not_simulated.is_some();
+        let may_move = self.fallback.is_some() || self.not_simulated.is_some() || options.share.is_some();
         search.run(if may_move { BROKEN_BEFORE_MOVING } else { u64::MAX }).await?;
         let seconds = search.begun.elapsed().as_secs_f64();
         let mut summary =
@@ -252,6 +267,25 @@ impl<'a> Hunt<'a> {
             summary.exit = Exit::Interrupted;
         }
         Ok(summary)
+    }
+
+    /// Becomes a worker in `place`. If that fails, a new hunt leaves no folder that a later merge would take for a part.
+    fn join(
+        &self,
+        place: &Path,
+        record: &mut Record,
+        observer: &dyn SearchObserver,
+    ) -> anyhow::Result<Peers> {
+        let hunt = format!("{}-{}", self.provider.name(), self.space.digest()?);
+        record.report.running = true;
+        let peers = Peers::join(place, hunt, record).inspect_err(|_| {
+            if record.report.runs() == 0 {
+                attempt::remove(&record.dir).ok();
+            }
+        })?;
+        let id = record.report.worker().map_or("", |it| &it.id);
+        observer.hunt_noted(&format!("worker {id} in {}", peers.place));
+        Ok(peers)
     }
 
     /// Enters what this execution must prove into the report, and says what it leaves out or finds changed.
@@ -268,6 +302,10 @@ impl<'a> Hunt<'a> {
             // Like earlier findings, earlier crashes and errors are named, but may have been fixed since.
             report.notices.iter_mut().for_each(|notice| notice.kind = NoticeKind::Warning);
             report.evidence.starts.clear();
+        }
+        if options.share.is_none() {
+            // A worker that goes on alone is an ordinary hunt.
+            report.workers.clear();
         }
         if let Some(shard) = options.shard {
             report.evidence.shards = vec![(shard.to_string(), Some(self.space.digest()?))];
@@ -294,12 +332,7 @@ impl<'a> Hunt<'a> {
     }
 
     /// Creates the hunt's folder, or opens the one to resume.
-    fn open(
-        &self,
-        options: &HuntOptions,
-        known: Known,
-        from: &[PathBuf],
-    ) -> anyhow::Result<(Record, Groups)> {
+    fn open(&self, options: &HuntOptions, known: Known, from: &Earlier) -> anyhow::Result<(Record, Groups)> {
         let root = home::expand(&options.store);
         let (mut record, lines) = if options.resume {
             let (dir, manifest) = Record::newest(&root, options.shard)?;
@@ -338,26 +371,6 @@ impl<'a> Hunt<'a> {
             record.dir.display()
         )))
     }
-}
-
-/// Merges the hunts at or below `paths` into a new one in the store of `options`. Nothing is run.
-pub fn merge_hunts(
-    paths: &[PathBuf],
-    options: &HuntOptions,
-    observer: &dyn SearchObserver,
-) -> anyhow::Result<HuntSummary> {
-    let known = Known::read(options.known.as_deref(), options.update_known)?;
-    let parts = earlier::parts(paths)?;
-    observer.hunt_noted(&format!("merging {}", counted(parts.len() as u64, "hunt")));
-    let mut record = Record::create(&home::expand(&options.store), None, None)?;
-    earlier::merge(&mut record, parts)?;
-    record.report.warnings.iter().for_each(|warning| observer.hunt_noted(&format!("warning: {warning}")));
-    Groups::of(&mut record.report, known);
-    record.save()?;
-    let report = &record.report;
-    let tally =
-        Tally { passed: report.passed, failed: report.failed, unknown: report.unknown, broke: report.broke };
-    conclude(HuntSummary::of(&record, tally, None, report.seconds, true), options, observer)
 }
 
 /// Reports the end of a hunt, and adds its new findings to the known ones if that was asked for.

@@ -38,6 +38,10 @@ pub struct HuntOptions {
     pub from: Vec<PathBuf>,
     /// The part of the hunt that this process runs.
     pub shard: Option<Shard>,
+    /// The folder or `s3://BUCKET/PREFIX` in which this process meets the other workers of its hunt. It implies `keep_going`.
+    pub share: Option<PathBuf>,
+    /// How long a merge waits for workers to end.
+    pub wait: Option<Duration>,
     /// Whether a hunt without findings harms the system, to see whether its checks notice.
     pub harms: bool,
     /// Whether a built-in target gets a tenth of the time limit for that, however short the search was.
@@ -64,6 +68,8 @@ impl HuntOptions {
             update_known: false,
             from: Vec::new(),
             shard: None,
+            share: None,
+            wait: None,
             harms: true,
             always_harms: false,
             second_opinion: true,

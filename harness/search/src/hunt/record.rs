@@ -129,6 +129,11 @@ impl Record {
         Ok(record)
     }
 
+    /// A hunt that was read from elsewhere than `dir`, which may get its examples.
+    pub fn in_memory(dir: PathBuf, report: HuntReport, state: State) -> Record {
+        Record { dir, report, state, _lock: None }
+    }
+
     /// The folder of the newest hunt of this shard, and the plan in its manifest.
     pub fn newest(root: &Path, shard: Option<Shard>) -> Result<(PathBuf, Json), Refused> {
         let parent = root.join(NAME);

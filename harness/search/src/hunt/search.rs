@@ -3,6 +3,7 @@
 mod afterwards;
 mod enter;
 mod learn;
+mod sharing;
 
 use std::collections::BTreeSet;
 use std::pin::Pin;
@@ -11,7 +12,7 @@ use std::time::{Duration, Instant};
 use squall_campaign::internal::Scratch;
 use squall_engine::{Error, Stop};
 use squall_reports::RunResult;
-use squall_reports::hunt::{Doubt, Finding, Shrinking};
+use squall_reports::hunt::{Doubt, Finding, Shrinking, WorkerState};
 
 use super::attempt::{Active, Attempt, SCRATCH, Shared, remove};
 use super::coverage::Coverage;
@@ -20,6 +21,7 @@ use super::harms::Samples;
 use super::ledger;
 use super::pool::Pool;
 use super::record::Record;
+use super::shared::Work;
 use super::shrinker::{Examined, Shrunk, Silent, Subject, examine};
 use super::tally::{Recent, Tally};
 use crate::experiment::Slots;
@@ -121,19 +123,37 @@ impl<'a> Search<'a> {
         }
         self.record_end(ended.as_ref().err());
         let tidied = self.save().and_then(|()| remove(&scratch));
-        ended.and(tidied.map_err(Into::into))
+        let left = self.leave().await;
+        ended.and(tidied.map_err(Into::into)).and(left)
+    }
+
+    /// Waits until the other workers' place has this one's results.
+    async fn leave(&mut self) -> anyhow::Result<()> {
+        let Some(peers) = &self.shared.peers else { return Ok(()) };
+        let left = peers.leave(self.shared.stop.is_stopped()).await;
+        self.listen();
+        let dir = self.record.dir.display();
+        left.map_err(|e| {
+            anyhow::anyhow!("the last results were not shared: {e}; add {dir} to the paths of `--merge`")
+        })
     }
 
     async fn follow_up(&mut self) -> anyhow::Result<()> {
+        let search_ended = Instant::now();
         self.warn_of_unswept();
         self.shrink_the_rest().await?;
         self.ask_the_real_kernel().await?;
-        self.try_the_test().await
+        self.try_the_test().await?;
+        self.help_the_others(search_ended).await
     }
 
     /// Enters how this execution has ended into the report.
     fn record_end(&mut self, error: Option<&anyhow::Error>) {
         self.record.report.running = false;
+        let is_lost = error.is_none() && squall_campaign::run::is_interrupted(&self.shared.stop);
+        self.own_row()
+            .into_iter()
+            .for_each(|row| row.state = if is_lost { WorkerState::Lost } else { WorkerState::Ended });
         let latest = &mut self.record.report.evidence.latest;
         latest.unfinished = self.shared.unfinished.take();
         if let Some(error) = error {
@@ -166,9 +186,11 @@ impl<'a> Search<'a> {
         loop {
             let allowed = self.begun.elapsed().mul_f64(SHRINK_SHARE * slots as f64);
             // Shrinking waits until it has earned part of its time, because early findings come in quick succession.
-            let is_due = shrink_time + self.shrink_limit() <= allowed;
+            // A worker begins its first at once: the others go on searching, and need time to take over if it is lost.
+            let is_due = shrink_time + self.shrink_limit() <= allowed
+                || shrink_time.is_zero() && self.shared.peers.is_some();
             if !over && is_due && shrinker.is_none() && running.len() < slots {
-                (shrinker, shrink_begun) = (self.next_shrinker(1), Instant::now());
+                (shrinker, shrink_begun) = (self.next_shrinker(1).await, Instant::now());
             }
             while !over
                 && running.len() + usize::from(shrinker.is_some()) < slots
@@ -250,6 +272,7 @@ impl<'a> Search<'a> {
     /// Stops runs that hang, and rewrites the report when it is due.
     fn housekeeping(&mut self) -> Result<(), Error> {
         self.stop_hung(self.recent.patience(), LEEWAY);
+        self.listen();
         if self.saved.elapsed() >= SAVE_EVERY { self.save() } else { Ok(()) }
     }
 
@@ -266,7 +289,12 @@ impl<'a> Search<'a> {
         self.saved = Instant::now();
         self.record.state.causes = self.shared.causes.borrow().clone();
         self.coverage.write_to(&mut self.record.report.tried);
-        self.record.save()
+        let (runs, cpu_seconds) = (self.record.report.runs(), self.record.report.cpu_seconds);
+        self.own_row().into_iter().for_each(|row| (row.runs, row.cpu_seconds) = (runs, cpu_seconds));
+        // The others get the report even if this machine's disk is full.
+        let saved = self.record.save();
+        self.shared.peers.iter().for_each(|peers| peers.publish(&self.record));
+        saved
     }
 
     fn shrink_limit(&self) -> Duration {
@@ -274,19 +302,38 @@ impl<'a> Search<'a> {
         (self.options.time_limit / 20).clamp(least, SHRINK_BOUNDS.1)
     }
 
-    /// Begins to examine the oldest new finding that still needs it.
-    fn next_shrinker(&self, parallel: usize) -> Option<Shrinker<'a>> {
+    /// The new findings with an example that still need to be examined, the oldest first.
+    fn to_examine(&self) -> Vec<Subject> {
         let is_wanted = self.options.shrink && (self.options.keep_going || self.options.resume);
         let needs_it = |finding: &&Finding| {
             let lacks_nearby = finding.nearby.is_none() && self.shared.provider.runs_in_simulator();
             (finding.shrinking == Shrinking::Pending || lacks_nearby)
                 && !self.examined.contains(&finding.signature)
         };
-        let mut findings = self.record.report.new_findings().filter(|_| is_wanted).filter(needs_it);
-        let (finding, run) = findings.find_map(|finding| Some((finding, finding.run.clone()?)))?;
-        let shrinks = finding.shrinking == Shrinking::Pending;
-        let (subject, limit) = (self.subject(run, finding.signature.clone(), shrinks), self.shrink_limit());
-        Some(Box::pin(examine(self.shared, subject, (limit, limit), parallel, &Silent)))
+        let findings = self.record.report.new_findings().filter(|_| is_wanted).filter(needs_it);
+        let subject = |it: &Finding| {
+            Some(self.subject(it.run.clone()?, it.signature.clone(), it.shrinking == Shrinking::Pending))
+        };
+        findings.filter_map(subject).collect()
+    }
+
+    /// Begins to examine the first of those that no other worker does.
+    async fn next_shrinker(&self, parallel: usize) -> Option<Shrinker<'a>> {
+        for subject in self.to_examine() {
+            if self.may_do(Work::Explanation(&subject.signature)).await {
+                self.shared
+                    .peers
+                    .iter()
+                    .for_each(|_| self.observer.hunt_noted(&format!("explaining {}", subject.signature)));
+                return Some(self.shrinker(subject, parallel));
+            }
+        }
+        None
+    }
+
+    fn shrinker(&self, subject: Subject, parallel: usize) -> Shrinker<'a> {
+        let limit = self.shrink_limit();
+        Box::pin(examine(self.shared, subject, (limit, limit), parallel, &Silent))
     }
 
     fn subject(&self, run: String, signature: String, shrinks: bool) -> Subject {
@@ -301,7 +348,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn shrunk(&mut self, Examined { signature, smallest, nearby }: Examined) -> Result<(), Error> {
+    fn shrunk(&mut self, Examined { signature, smallest, nearby, cost }: Examined) -> Result<(), Error> {
         let warn = |what: &str, e: anyhow::Error| {
             self.observer.hunt_noted(&format!("{signature} could not be {what}: {e:#}"))
         };
@@ -323,8 +370,16 @@ impl<'a> Search<'a> {
             finding.story = story.or(finding.story.take());
             finding.nearby = nearby.or(finding.nearby);
         }
-        self.examined.insert(signature);
-        self.save()
+        let (work, is_finished) = (Work::Explanation(&signature), !self.shared.stop.is_stopped());
+        self.charge(work, cost);
+        self.own_row()
+            .into_iter()
+            .filter(|_| is_finished)
+            .for_each(|row| row.explained.push(signature.clone()));
+        self.examined.insert(signature.clone());
+        let saved = self.save();
+        self.end_work(work, is_finished);
+        saved
     }
 
     /// Examines findings after the search. A hunt that keeps going begins none after a further quarter of its time limit.
@@ -345,9 +400,11 @@ impl<'a> Search<'a> {
         }
         while !self.shared.stop.is_stopped()
             && (begun.elapsed() <= time_limit / 4 || self.begun.elapsed() <= time_limit)
-            && let Some(shrinker) = self.next_shrinker(self.slots())
+            && let Some(shrinker) = self.next_shrinker(self.slots()).await
         {
-            self.observer.hunt_noted("the search has ended; shrinking a finding");
+            if self.shared.peers.is_none() {
+                self.observer.hunt_noted("the search has ended; shrinking a finding");
+            }
             self.shrunk(shrinker.await)?;
         }
         Ok(())

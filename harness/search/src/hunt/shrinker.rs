@@ -1,6 +1,6 @@
 //! Shrinks the example run of a finding, and measures how often nearby runs fail, which `replay` needs to judge a fix.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use squall_campaign::run::{INTERRUPTED, RunObserver};
 use squall_engine::Stop;
@@ -11,7 +11,7 @@ use super::attempt::{SCRATCH, Shared, remove};
 use super::causes::symptom_of;
 use super::same_cause::same_cause;
 use crate::SearchObserver;
-use crate::experiment::{FailureId, Lab, Pace, Reruns, Runner, deadline};
+use crate::experiment::{FailureId, Lab, Pace, Reruns, Runner, cpu_time, deadline};
 use crate::explain::{Explained, Inquiry};
 use crate::replay::{NearbyLimits, study};
 use crate::run::stored::Stored;
@@ -56,6 +56,8 @@ pub(super) struct Examined {
     pub smallest: anyhow::Result<Shrunk>,
     /// How many of how many nearby runs fail.
     pub nearby: anyhow::Result<Option<(u32, u32)>>,
+    /// Its processor time, or more if other runs went on beside it.
+    pub cost: Duration,
 }
 
 /// Shrinks the run in the folder `run` for up to `shrinking`, then studies it for up to `studying` with `parallel` runs.
@@ -66,6 +68,7 @@ pub(super) async fn examine(
     parallel: usize,
     observer: &dyn SearchObserver,
 ) -> Examined {
+    let (begun, cpu) = (Instant::now(), cpu_time());
     let smallest = match shrinks {
         true => {
             shrink(shared, (&run, symptom_of(&signature), &earlier), (shrinking, pace, parallel), observer)
@@ -81,7 +84,8 @@ pub(super) async fn examine(
         let studied = study(shared.registry, &dir, &scratch, &budget, &shared.stop).await;
         nearby = studied.map(|nearby| nearby?.rates.first().map(|rate| (rate.failed, rate.runs)));
     }
-    Examined { signature, smallest, nearby }
+    let cost = cpu_time().saturating_sub(cpu).min(begun.elapsed() * parallel as u32);
+    Examined { signature, smallest, nearby, cost }
 }
 
 /// Shrinks the run in the folder `run`, keeping the finding with this signature.

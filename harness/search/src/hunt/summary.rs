@@ -4,7 +4,9 @@ use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
-use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Notice, Problem, Tried};
+use squall_reports::hunt::{
+    AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Notice, Problem, Tried, Worker,
+};
 
 use super::record::{PAGE, Record};
 use super::search::Found;
@@ -39,6 +41,11 @@ pub struct HuntSummary {
     pub provider: String,
     /// The processor time of the whole hunt.
     pub cpu_seconds: f64,
+    /// The workers of a shared hunt, and the processor time in which they repeated each other's work.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    workers: Vec<Worker>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repeated_cpu_seconds: Option<f64>,
     /// The path of the hunt's page.
     pub page: String,
     /// The findings of the whole hunt. Their paths begin with `store`.
@@ -120,6 +127,8 @@ impl HuntSummary {
             found_earlier: Vec::new(),
             provider: report.provider.clone(),
             cpu_seconds: report.cpu_seconds,
+            workers: report.workers.clone(),
+            repeated_cpu_seconds: report.repeated_cpu_seconds,
             page: path(&PAGE.to_owned()),
             findings,
             problems,

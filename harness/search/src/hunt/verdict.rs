@@ -5,7 +5,7 @@ pub(crate) mod blind;
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_facts::Reason;
-use squall_reports::hunt::{Doubt, Evidence, HuntReport, Notice, NoticeKind, Problem};
+use squall_reports::hunt::{Doubt, Evidence, HuntReport, Notice, NoticeKind, Problem, WorkerState};
 use squall_reports::text::counted;
 
 use blind::doubt_about_checks;
@@ -20,9 +20,18 @@ const STORED_AS_UNCLEAR: [&str; 2] =
 
 /// Why the hunt has not passed, apart from its findings.
 pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
-    let mut doubts = doubts_about_runs(report);
+    let mut doubts = doubts_about_runs(report, true);
     if !report.merged.is_empty() {
         doubts.extend(about_shards(&report.evidence.shards));
+        doubts.extend(super::shared::sum::doubts(report));
+    }
+    if let Some(worker) =
+        report.worker().filter(|it| it.found_by_others > 0 && report.new_findings().next().is_none())
+    {
+        doubts.push(Doubt::untested(format!(
+            "other workers have {}",
+            counted(worker.found_by_others, "new finding")
+        )));
     }
     doubts.extend(report.notices.iter().filter_map(about_notice).take(NAMED));
     // Settings that a hunt has drawn may be impossible, but not if other runs have started with them.
@@ -41,16 +50,23 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
 }
 
 /// The doubts that remain when the hunt is merged with others.
-pub(super) fn doubts_about_runs(report: &HuntReport) -> Vec<Doubt> {
+pub(super) fn doubts_of_part(report: &HuntReport) -> Vec<Doubt> {
+    doubts_about_runs(report, report.worker().is_none_or(|it| it.state == WorkerState::Ended))
+}
+
+/// A worker that is lost or still runs need not have ended, nor have enough verdicts by itself.
+fn doubts_about_runs(report: &HuntReport, must_be_whole: bool) -> Vec<Doubt> {
     let Evidence { hung, hung_seconds, unconfirmed, of_parts, latest, .. } = &report.evidence;
     let mut doubts = of_parts.clone();
-    if report.running && report.merged.is_empty() {
-        doubts.push(Doubt::untested("the hunt has not ended: it is still running, or was killed"));
+    if must_be_whole {
+        if report.running && report.merged.is_empty() {
+            doubts.push(Doubt::untested("the hunt has not ended: it is still running, or was killed"));
+        }
+        doubts.extend(latest.ended_early.clone());
+        let all = report.verdicts();
+        let since = latest.resumed_after.map(|before| [0, 1, 2].map(|i| all[i].saturating_sub(before[i])));
+        doubts.extend(too_few(all, "").or_else(|| too_few(since?, " since the hunt was resumed")));
     }
-    doubts.extend(latest.ended_early.clone());
-    let all = report.verdicts();
-    let since = latest.resumed_after.map(|before| [0, 1, 2].map(|i| all[i].saturating_sub(before[i])));
-    doubts.extend(too_few(all, "").or_else(|| too_few(since?, " since the hunt was resumed")));
     if hung * RUNS_PER_HANG > report.runs() || *hung_seconds > report.seconds / 2.0 {
         doubts.push(Doubt::untested(format!("{} did not end and had to be stopped", counted(*hung, "run"))));
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use squall_facts::Reason;
 
-use super::{Doubt, Evidence, HarmResult, Notice, SecondOpinion, Tried};
+use super::{Doubt, Evidence, HarmResult, Notice, SecondOpinion, Tried, Verification, Worker};
 use crate::RunOutcome;
 use crate::story::Story;
 
@@ -27,6 +27,12 @@ pub struct HuntReport {
     pub shard: Option<String>,
     /// The folder names of the hunts that were merged into this one.
     pub merged: Vec<String>,
+    /// The workers of a shared hunt: all that were merged, or the one whose part this is.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub workers: Vec<Worker>,
+    /// The processor time that merged workers spent on examples, explanations and harms that another one made too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repeated_cpu_seconds: Option<f64>,
     /// Elapsed time; in a merged hunt, that of the longest part.
     pub seconds: f64,
     /// Processor time of squall and all programs that it started.
@@ -191,6 +197,9 @@ pub struct Finding {
     pub story: Option<Story>,
     /// How its smallest campaign has fared on the real kernel; null until that is asked.
     pub real_kernel: Option<SecondOpinion>,
+    /// How its example has fared where the hunt was merged; absent unless that was tried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub verification: Option<Verification>,
 }
 
 impl Finding {

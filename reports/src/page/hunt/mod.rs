@@ -12,6 +12,7 @@ mod opinion;
 #[cfg(test)]
 mod tests;
 mod tried;
+mod workers;
 
 use maud::{DOCTYPE, Markup, html};
 
@@ -28,6 +29,7 @@ pub use junit::junit;
 pub use notices::{Notice, NoticeKind};
 pub use opinion::SecondOpinion;
 pub use tried::{Effort, Exposure, Tried};
+pub use workers::{Verification, Worker, WorkerState};
 
 /// Writes the page. `folder` is the hunt's folder, as the commands on the page name it.
 pub fn page(report: &HuntReport, folder: &str) -> String {
@@ -46,6 +48,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                         h1 { b { (headline) } " in " (counted(report.runs(), "run")) }
                         @for doubt in &report.doubts { p.warned { (prose(&doubt.reason, false)) } }
                         @if report.running { p.soft { "Reload this page for news." } }
+                        @if report.worker().is_some() { p.soft { "This is one worker's part. " code { "squall hunt --merge" } " gives the result of all." } }
                         @for warning in report.all_warnings() { p.soft { (prose(&warning, false)) } }
                         @if !report.notices.is_empty() {
                             p.soft { a href="#notices" { (counted(report.notices.len() as u64, "kind")) " of warning or error" } " came up in the runs." }
@@ -56,7 +59,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                             div { dt { "started" } dd { (inert(&report.started)) } }
                             @if let Some(shard) = &report.shard { div { dt { "shard" } dd { (inert(shard)) } } }
                             @if !report.merged.is_empty() {
-                                div { dt { "merged from" } dd { (counted(report.merged.len() as u64, "hunt")) } }
+                                div { dt { "merged from" } dd { (counted(report.merged.len() as u64, if report.workers.len() == report.merged.len() { "worker" } else { "hunt" })) } }
                             }
                         }
                     }
@@ -70,6 +73,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                     @if !report.assertions.is_empty() { (assertions::section(report)) }
                     @if !report.notices.is_empty() { (notices::section(report)) }
                     @if !report.tried.roles.is_empty() { (tried::section(&report.tried)) }
+                    (workers::section(report))
                     (progress(report))
                     @if !report.problems.is_empty() { (problems(report)) }
                 }
@@ -202,6 +206,7 @@ fn details(report: &HuntReport, finding: &Finding, number: u32, folder: &str) ->
             p { "The faults of " a href=(format!("#finding-{cause}")) { "finding " (cause) } " give this symptom too, and both need the same kinds of fault." }
         }
         @if let Some(opinion) = &finding.real_kernel { p { b { "Second opinion: " } (prose(&opinion.sentence(), false)) "." } }
+        @if let Some(verification) = &finding.verification { p { b { "Repetition: " } (prose(&verification.sentence(), false)) "." } }
         @match (&finding.story, &finding.run) {
             (Some(story), Some(run)) => (super::story::told(story, &format!("{run}/"))),
             _ => pre { (inert_lines(&cut(&finding.explanation, 2000))) },

@@ -47,12 +47,16 @@ impl Search<'_> {
             self.record.report.evidence.tests.clear();
             return Ok(());
         } else if has_failed || self.shared.stop.is_stopped() {
+            self.own_row().into_iter().for_each(|row| row.tried_harms = row.tried_harms.filter(|it| *it));
             return Ok(());
         }
         let own = self.options.time_limit / PART;
         let built_in = if self.options.always_harms { own } else { own.min(self.begun.elapsed() / PART) };
         let allowance = Allowance { own, built_in, slots: self.slots() };
-        try_harms(self.shared, &self.samples, allowance, &mut self.record.report).await
+        self.share_harms(async |own| {
+            try_harms(own.shared, &own.samples, allowance, &mut own.record.report).await
+        })
+        .await
     }
 
     /// Tries the smallest campaign of each new finding on the real kernel.
@@ -61,7 +65,8 @@ impl Search<'_> {
             return Ok(());
         }
         let report = &self.record.report;
-        let lacks_one = |it: &&Finding| it.real_kernel.as_ref().is_none_or(|it| it.runs == 0);
+        let is_resumed = self.options.resume;
+        let lacks_one = |it: &&Finding| it.real_kernel.as_ref().is_none_or(|it| it.runs == 0 && is_resumed);
         let causes = report.new_findings().filter(|it| report.cause_of(it).is_none()).filter(lacks_one);
         let due: Vec<_> = causes.filter_map(|it| Some((it.clone(), it.smallest.clone()?))).collect();
         let begun = Instant::now();

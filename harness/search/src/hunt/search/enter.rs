@@ -1,6 +1,7 @@
 //! What the loop does with a run that has ended.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use squall_campaign::campaign::RunPlan;
 use squall_engine::Error;
@@ -16,8 +17,10 @@ use crate::hunt::attempt::Attempt;
 use crate::hunt::causes::symptom_of;
 use crate::hunt::effects::effective;
 use crate::hunt::features::last_failpoints;
+use crate::hunt::groups::Example;
 use crate::hunt::mishaps::{self, Mishaps};
 use crate::hunt::record::{Record, SeedLine};
+use crate::hunt::shared::Work;
 use crate::hunt::{assertions, ledger};
 use crate::run::logs::mix;
 
@@ -50,6 +53,16 @@ impl Search<'_> {
                 self.observer.hunt_paused();
                 self.observer.run_finished(&kept.run);
             }
+        }
+        if attempt.kept.is_some() && self.shared.peers.is_some() {
+            // A run that makes another worker's example again is a repeat as a whole.
+            let cpu =
+                attempt.further_cpu + if attempt.pick.is_fresh() { Duration::ZERO } else { attempt.cpu };
+            let mut shown = attempt.shown();
+            shown.sort_by_key(|(kind, name)| {
+                !attempt.example_of.contains(name) && self.shared.groups().is_elsewhere(*kind, name)
+            });
+            shown.first().into_iter().for_each(|(kind, name)| self.charge(Work::Example(*kind, name), cpu));
         }
         self.enter_evidence(&attempt, &line);
         self.enter_mishaps(&attempt, &line);
@@ -93,7 +106,7 @@ impl Search<'_> {
         got.findings += first;
         ledger::sample(report, state.corpus.features());
         self.record.add(&line)?;
-        if kept.is_some() { self.save() } else { Ok(()) }
+        if kept.is_some() || first > 0 { self.save() } else { Ok(()) }
     }
 
     /// Says at once what a run has shown that could not be kept, because the report may never be written either.
@@ -173,7 +186,8 @@ impl Search<'_> {
                 ledger::enter(&mut self.record.report, &self.shared.groups(), symptom, line, Some(&faults));
             let finding = &mut self.record.report.findings[place];
             first += u64::from(finding.runs == 1);
-            repeats_only &= finding.known || finding.runs >= SEEN_ENOUGH;
+            let is_elsewhere = self.shared.groups().is_elsewhere(Example::New, &symptom.signature);
+            repeats_only &= finding.known || finding.runs >= SEEN_ENOUGH || is_elsewhere;
             let Some(kept) = &attempt.kept else { continue };
             if attempt.example_of.contains(&symptom.signature) {
                 finding.run = Some(line.run.clone());
@@ -187,7 +201,7 @@ impl Search<'_> {
                 finding.same = kept.same;
                 finding.failpoints = last_failpoints(&self.record.dir.join(&line.run));
                 self.record.state.examples.insert(symptom.signature.clone(), attempt.pick.recipe.clone());
-                if self.options.keep_going || finding.known {
+                if (self.options.keep_going || finding.known) && self.shared.groups().wanted.is_none() {
                     self.observer.hunt_found(finding, &self.record.dir);
                 }
             }

@@ -1,0 +1,53 @@
+//! One hunt on many machines, whose workers meet in a place of `squall-share`.
+//!
+//! Each worker is an ordinary hunt with seeds of its own. `peers` sends what it finds, and spares it what another has done.
+//! `gather` reads a place for `--merge` and `--from`, and `sum` has the rules by which the reports of workers add up.
+
+pub(super) mod gather;
+mod peers;
+pub(super) mod sum;
+
+use serde::{Deserialize, Serialize};
+use squall_campaign::Refused;
+use squall_share::Topic;
+
+use super::groups::Example;
+pub(super) use peers::{Peers, first_seed};
+
+/// What a worker sends as its report.
+#[derive(Serialize, Deserialize)]
+struct Sent<R, S> {
+    report: R,
+    state: S,
+}
+
+/// Work that only one worker needs to do.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Work<'a> {
+    /// Keeping a run as the example of a finding, a problem or a notice.
+    Example(Example, &'a str),
+    /// Shrinking and explaining the finding with this signature.
+    Explanation(&'a str),
+    /// Trying whether the test can fail.
+    Harms,
+    /// Waiting for the work of others, to take it over if they are lost.
+    Standby,
+}
+
+impl Work<'_> {
+    pub fn topic(self) -> Topic {
+        Topic::of(&match self {
+            Work::Example(Example::New | Example::Known, name) => format!("finding {name}"),
+            Work::Example(Example::Problem, name) => format!("problem {name}"),
+            Work::Example(Example::Warning | Example::Mishap, name) => format!("notice {name}"),
+            Work::Explanation(signature) => format!("explanation {signature}"),
+            Work::Harms => "harms".to_owned(),
+            Work::Standby => "standby".to_owned(),
+        })
+    }
+}
+
+/// An error that the user must correct is bad input, and any other breaks the command.
+fn failed(error: squall_share::Error) -> anyhow::Error {
+    if error.is_lasting { Refused(error.to_string()).into() } else { error.into() }
+}

@@ -1,6 +1,6 @@
 # MariaDB with Galera: every node takes writes, and a transaction is certified by all of them when it commits.
 name: mariadb-galera
-package: mariadb-server galera-4 rsync python3-pymysql
+package: mariadb-server rsync python3-pymysql
 options:
   python: /usr/bin/python3       # an interpreter that has PyMySQL
   snapshot: "OFF"                # innodb_snapshot_isolation; OFF is the default of 10.11

@@ -1,12 +1,13 @@
 # PostgreSQL with Patroni: a primary and two standbys. The primary holds a lock in etcd.
 name: patroni
-package: postgresql-15 etcd-server python3-psycopg2
+package: postgresql etcd-server python3-psycopg2
 options:
-  bin: /usr/lib/postgresql/15/bin
+  # The newest installed version. Debian and Ubuntu keep its programs out of the PATH. A shell reads this option.
+  bin: $(dirname "$(ls -v /usr/lib/postgresql/*/bin/postgres | tail -n 1)")
   patroni: "{dir}/venv/bin/patroni"
   python: /usr/bin/python3       # runs the client, and must have psycopg2
   synchronous: "false"           # true: a commit waits for a standby
-requires: ["{option.patroni}", etcd, "{option.bin}/postgres"]
+requires: ["{option.patroni}", etcd]
 install: |
   apt-get install postgresql etcd-server python3-psycopg2 python3-venv
   python3 -m venv '{dir}/venv'
@@ -14,7 +15,7 @@ install: |
   # Only for stolen-lock.yaml:
   python3 -m venv '{dir}/venv-3.0.2'
   '{dir}/venv-3.0.2/bin/pip' install -r '{dir}/requirements-3.0.2.txt'
-version: "'{option.patroni}' --version | cut -d' ' -f2"
+version: "{option.bin}/postgres --version >/dev/null && '{option.patroni}' --version | cut -d' ' -f2"
 promises: linearizable           # what people take the primary for
 supports: [set.add, set.read]
 vary: {workloads: {set: {every_node: false}}}   # the client reads only from the primary
@@ -38,7 +39,7 @@ roles:
     ports: {client: 5432, api: 8008}
     programs:
       - name: patroni
-        command: ["{option.patroni}", patroni.yml]
+        command: PATH={option.bin}:$PATH exec '{option.patroni}' patroni.yml
         files:
           patroni.yml: |
             scope: squall
@@ -54,12 +55,11 @@ roles:
                 synchronous_mode_strict: {option.synchronous}
                 postgresql: {use_pg_rewind: true}
               initdb: [{encoding: UTF8}, data-checksums]
-              post_init: "{option.bin}/psql -c 'CREATE TABLE elements (k int, v int, PRIMARY KEY (k, v))' -d"
+              post_init: "psql -c 'CREATE TABLE elements (k int, v int, PRIMARY KEY (k, v))' -d"
             postgresql:
               listen: "{address}:{port.client}"
               connect_address: "{address}:{port.client}"
               data_dir: "{data}/pg"
-              bin_dir: {option.bin}
               pgpass: "{data}/pgpass"
               pg_hba: [host all all 0.0.0.0/0 trust, host replication all 0.0.0.0/0 trust]
               authentication: {superuser: {username: postgres}, replication: {username: replicator}}

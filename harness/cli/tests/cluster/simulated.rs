@@ -82,8 +82,7 @@ pub fn etcd_gives_one_run() {
 /// Shells, clients in Python, and a database that makes keys of the numbers of its files.
 pub fn a_described_target_gives_one_run() {
     for (example, workload, nodes) in [("etcd-members", "register", "3"), ("postgresql", "append", "1")] {
-        let scratch = store();
-        let target = crate::postgresql::example(example, "target.yaml", scratch.path());
+        let target = crate::described::example(example, "target.yaml");
         let target = target.to_string_lossy();
         let campaign =
             ["--provider", "simulated", "--target", &target, "--workload", workload, "--nodes", nodes];

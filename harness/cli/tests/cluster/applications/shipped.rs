@@ -23,10 +23,10 @@ const BUGS_OF_THE_SHOP: [(&str, &str); 6] = [
 
 pub(super) fn missing_systems() -> Option<String> {
     let drivers = Command::new(PYTHON).args(["-c", "import psycopg2, redis"]).output();
-    let servers = ["/usr/lib/postgresql/15/bin/postgres", "redis-server"].map(squall_testing::find_program);
-    let present = drivers.is_ok_and(|output| output.status.success()) && servers.iter().all(Option::is_some);
+    let servers = [crate::postgresql::missing(), squall_testing::missing_program("redis-server", "redis")];
+    let present = drivers.is_ok_and(|output| output.status.success()) && servers.iter().all(Option::is_none);
     (!present)
-        .then(|| "needs apt-get install postgresql-15 redis-server python3-psycopg2 python3-redis".to_owned())
+        .then(|| "needs apt-get install postgresql redis-server python3-psycopg2 python3-redis".to_owned())
 }
 
 pub fn gate() -> Vec<Test> {

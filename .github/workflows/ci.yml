@@ -19,9 +19,7 @@ jobs:
         with:
           components: rustfmt, clippy
           targets: aarch64-unknown-linux-gnu
-      - uses: Swatinem/rust-cache@v2
-      # Ubuntu 24.04 restricts user namespaces for programs without a profile; `squall doctor` names gentler ways.
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: ./.github/actions/prepare
       # The ARM runner has no Chrome, and Ubuntu's Chromium is a snap, which cannot read the tests' pages.
       - if: runner.arch == 'ARM64'
         run: |

@@ -20,10 +20,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0
-      - uses: Swatinem/rust-cache@v2
+      - uses: ./.github/actions/prepare
       - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends etcd-server
-      # Ubuntu 24.04 restricts user namespaces for programs without a profile; `squall doctor` names gentler ways.
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       # The nights before, for trends: the newest store of this part.
       - uses: actions/cache/restore@v4
         with:
@@ -71,11 +69,15 @@ jobs:
           - exhaustive fuzz
           - simulation disk formats reporters
           - packages
+          - workflows
           - arm
+    env:
+      # These parts build images with buildah, start sshd, or make machines for jobs.
+      AS_ROOT: ${{ startsWith(matrix.tests, 'clusters') || matrix.tests == 'packages' || matrix.tests == 'workflows' }}
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0
-      - uses: Swatinem/rust-cache@v2
+      - uses: ./.github/actions/prepare
         with:
           key: ${{ strategy.job-index }}
       - uses: actions/setup-go@v5
@@ -83,14 +85,16 @@ jobs:
           go-version: "1.26"
           cache: false
       - uses: mamba-org/setup-micromamba@v2
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       # A login shell has micromamba on its PATH.
-      - if: matrix.tests != 'packages'
+      - if: env.AS_ROOT != 'true'
         run: .ci/nightly-tests ${{ matrix.tests }}
         shell: bash -el {0}
-      # The test of the provider ssh needs root.
-      - if: matrix.tests == 'packages'
-        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly-tests packages
+      - if: env.AS_ROOT == 'true'
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly-tests ${{ matrix.tests }}
+        shell: bash -el {0}
+      # The artifacts and the cache are read without sudo.
+      - if: always()
+        run: sudo chown -R "$USER" . ~/.cargo
       - uses: actions/upload-artifact@v4
         if: always()
         with:
@@ -122,10 +126,12 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0
-      - uses: Swatinem/rust-cache@v2
+      - uses: ./.github/actions/prepare
       - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends libssl-dev pkg-config
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: bash .ci/real-hosts
+      # The script becomes root, but the artifact and the cache are read without sudo.
+      - if: always()
+        run: sudo chown -R "$USER" .
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -12,7 +12,8 @@ jobs:
           - {arch: x86_64, runner: ubuntu-24.04}
           - {arch: aarch64, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    # squall is built twice: for the packages, and by `cargo install`.
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0
@@ -33,7 +34,7 @@ jobs:
       contents: write
     steps:
       - uses: actions/download-artifact@v4
-      # The action downloads the binaries by these names.
+      # The action downloads the binaries by these names. Those of the packages and images already have their processor.
       - run: |
           mv aarch64/squall aarch64/squall-aarch64
           mkdir dist && mv x86_64/squall* aarch64/squall* dist

@@ -34,6 +34,10 @@ nightly *args:
 examples *args:
     .ci/examples "$@"
 
+# The steps of GitHub's workflows, for two nights, as root: WORKFLOW…
+workflows *args:
+    .ci/workflows "$@"
+
 # The fuzz targets: [SECONDS [TARGET…]]
 fuzz *args:
     .ci/fuzz "$@"
@@ -90,7 +94,11 @@ etcd *args:
 release *args:
     .ci/release "$@"
 
-# Try those packages as an ordinary user: FOLDER
+# Build only the container image: BINARY OUT
+image *args:
+    .ci/image "$@"
+
+# Try those packages as an ordinary user: FOLDER [WAY…]
 installed *args:
     .ci/installed "$@"
 

@@ -59,10 +59,15 @@ fn simulated_time() -> Vec<Test> {
         Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid)
             .nightly(),
         Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
-        Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
-        Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
-        Test::new("the_action_installs_squall", action::a_release_is_verified_and_a_build_is_cached),
-        Test::new("the_action_survives_cancelling", action::a_cancelled_job_uploads_its_results),
+        Test::new("the_action_carries_a_hunt_over", || action::passes("test_action.Hunts"))
+            .needs(action::missing),
+        Test::new("the_action_keeps_campaigns", || action::passes("test_action.Campaigns"))
+            .needs(action::missing),
+        Test::new("the_action_installs_squall", || action::passes("test_action.Installation"))
+            .needs(action::missing),
+        Test::new("the_action_survives_cancelling", || action::passes("test_action.Cancelling"))
+            .needs(action::missing),
+        Test::new("workflows_run_as_on_github", || action::passes("test_runner")).needs(action::missing),
         Test::new("hunts_need_each_shard_once", hunts::a_merge_needs_each_shard_once),
         Test::new("hunts_need_verdicts_after_resuming", hunts::a_resumed_hunt_needs_its_own_verdicts),
         Test::new("hunts_print_no_commands_of_nodes", hunts::a_log_is_no_command_for_github),

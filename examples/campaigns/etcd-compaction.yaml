@@ -1,5 +1,6 @@
 # Watchers of etcd before 3.4.34 and 3.5.16 are not told that a key was deleted, where its last revision is the one up to which
 # old revisions are compacted away (etcd issue 18089).
+# `.ci/etcd 3.4.23` gets a version with this bug; put its folder first on the PATH.
 #     squall run examples/campaigns/etcd-compaction.yaml
 name: etcd-compaction
 seed: 5

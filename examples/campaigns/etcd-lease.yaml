@@ -1,4 +1,5 @@
 # etcd 3.4 times leases by the wall clock in part: set back by 20 s, every lease of 4 s is still there after 15 s.
+# `.ci/etcd 3.4.23` gets a version with this bug; put its folder first on the PATH.
 name: etcd-lease
 seed: 2
 nodes: 3

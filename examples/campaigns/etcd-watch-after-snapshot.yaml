@@ -1,4 +1,5 @@
 # In etcd before 3.4.25 and 3.5.8, a watch goes back in time when its member catches up from a snapshot (etcd issue 15271).
+# `.ci/etcd 3.4.23` gets a version with this bug; put its folder first on the PATH.
 #     squall run examples/campaigns/etcd-watch-after-snapshot.yaml
 name: etcd-watch-after-snapshot
 seed: 4

@@ -3,6 +3,8 @@
 from collections.abc import Iterable
 from typing import Any
 
+import yaml
+
 Node = dict[str, Any]
 
 
@@ -16,6 +18,17 @@ class Failed(Exception):
     def __init__(self, why: str, code: int = 1) -> None:
         super().__init__(why)
         self.code = code
+
+
+def read_yaml(text: str, name: str) -> Node:
+    try:
+        node = yaml.safe_load(text)
+    except yaml.YAMLError as error:
+        raise Unsupported(f"{name} is no valid YAML; correct it: {error}") from None
+    if not isinstance(node, dict):
+        raise Unsupported(f"{name} is {node!r}; write keys with values")
+    # YAML 1.1 reads the key `on` as true.
+    return {"on" if key is True else key: value for key, value in node.items()}
 
 
 def check_keys(node: Iterable[str], known: Iterable[str], what: str) -> None:

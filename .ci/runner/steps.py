@@ -7,10 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import yaml
-
 from .actions import STAND_INS, lines
-from .definition import Failed, Node, Unsupported, check_keys
+from .definition import Failed, Node, Unsupported, check_keys, read_yaml
 from .expressions import Scope
 from .host import Host
 
@@ -164,7 +162,7 @@ class Steps:
     ) -> None:
         folder = self.folder_of(uses)
         assert folder
-        action = yaml.safe_load((folder / "action.yml").read_text())
+        action = read_yaml((folder / "action.yml").read_text(), f"the action `{uses}`")
         if action["runs"]["using"] != "composite":
             raise Unsupported(f"`{uses}` is no composite action; write a stand-in")
         declared = action.get("inputs", {})

@@ -7,9 +7,7 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-import yaml
-
-from .definition import Node, Unsupported, check_keys
+from .definition import Node, Unsupported, check_keys, read_yaml
 from .expressions import Scope, as_text
 from .steps import Outcome
 
@@ -34,13 +32,11 @@ class Result:
 Execute = Callable[[str, Node], Result]
 
 
-def parse(text: str) -> Node:
-    # YAML 1.1 reads the key `on` as true.
-    pairs = yaml.safe_load(text).items()
-    workflow = {"on" if key is True else key: value for key, value in pairs}
-    check_keys(workflow, WORKFLOW_KEYS, "the workflow")
+def parse(text: str, file: str = "the workflow") -> Node:
+    workflow = read_yaml(text, file)
+    check_keys(workflow, WORKFLOW_KEYS, file)
     for name, job in workflow["jobs"].items():
-        what = f"the job `{name}`"
+        what = f"the job `{name}` of {file}"
         check_keys(job, JOB_KEYS, what)
         check_keys(job.get("strategy", {}), ["matrix", "fail-fast"], what)
         check_keys(needs_of(job), workflow["jobs"], f"`needs` of {what}")

@@ -1,7 +1,7 @@
 # Cassandra: three nodes, each with a copy of everything.
 name: cassandra
 install: |
-  apt-get install default-jre-headless maven
+  apt-get install default-jre-headless maven python3
   mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
 options:
   writes: plain                  # plain, or conditional: lightweight transactions (IF), which use Paxos

@@ -1,6 +1,6 @@
 # etcd, described so that nodes can leave it and come back while it serves.
 name: etcd-described
-package: etcd-server
+package: etcd-server python3
 version: [etcd, --version]
 ports: {client: 2379, peer: 2380}
 lists: {peers: {each: "{name}=http://{address}:{port.peer}"}}

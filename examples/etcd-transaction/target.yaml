@@ -1,6 +1,6 @@
 # etcd, whose clients change a key and read what it was before in one transaction.
 name: etcd-transaction
-package: etcd-server
+package: etcd-server python3
 options:
   binary: etcd                   # or the path of another version
   before: "yes"                  # no: transactions only write

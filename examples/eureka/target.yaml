@@ -1,7 +1,7 @@
 # Eureka: three servers that tell each other about the instances that registered with them.
 name: eureka
 install: |
-  apt-get install default-jdk-headless maven
+  apt-get install default-jdk-headless maven python3
   mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
   javac -cp "{dir}/lib/*" -d "{dir}/lib" "{dir}/Server.java"
 options:

@@ -1,7 +1,7 @@
 # Kafka without ZooKeeper: each node is a broker and a controller.
 name: kafka
 install: |
-  apt-get install default-jre-headless maven
+  apt-get install default-jre-headless maven python3
   mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
 options:
   acks: all                      # what a message waits for: all replicas that are in sync, or 1, the leader alone

@@ -6,7 +6,7 @@ options:
   reads: latest                  # latest, or any: a list with resourceVersion=0, as an informer starts with
 requires: [etcd, openssl, curl, python3]
 install: |
-  apt-get install etcd-server openssl curl
+  apt-get install etcd-server openssl curl python3
   micromamba create -y -p '{dir}/env' -c conda-forge kubernetes-server=1.34.3
   # Only for the option `controllers`. It needs Go 1.26, and takes five minutes.
   CGO_ENABLED=0 GOBIN='{dir}/env/bin' go install -trimpath sigs.k8s.io/kwok/cmd/kwok@v0.8.0

@@ -1,6 +1,6 @@
 # NATS with JetStream on every node: a stream of three replicas, or a single server without a cluster.
 name: nats-jetstream
-package: nats-server
+package: nats-server python3
 options:
   binary: nats-server            # or the path of another version
   flush: ""                      # "sync_interval: always" flushes each message (from 2.10 on)

@@ -1,6 +1,6 @@
 # RabbitMQ: a cluster of three with a queue for each key, replicated either by Raft or by mirroring.
 name: rabbitmq
-package: rabbitmq-server
+package: rabbitmq-server python3
 options:
   queue: quorum                  # quorum | classic: a queue of the old kind, mirrored to all nodes
   acknowledge: "no"              # yes: a message stays in its queue until its consumer has acknowledged it

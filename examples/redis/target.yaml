@@ -1,6 +1,6 @@
 # One Redis server. Further nodes would be servers that know nothing of each other.
 name: redis
-package: redis-server
+package: redis-server python3
 options: {fsync: always}         # always | everysec | "no"
 version: [redis-server, --version]
 ports: {client: 6379}

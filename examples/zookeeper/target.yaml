@@ -1,6 +1,6 @@
 # ZooKeeper: writes go through the leader, reads are answered by whichever server was asked.
 name: zookeeper
-package: zookeeper
+package: zookeeper python3
 options:
   read: sync                     # sync: a sync before each read; plain: as it comes
   flush: "yes"                   # forceSync: whether changes are flushed to disk before they are acknowledged

@@ -37,9 +37,10 @@ programs:
         vm_memory_high_watermark.absolute = 400MB
         disk_free_limit.absolute = 50MB
 
-bootstrap:                       # mirrors classic queues; quorum queues have their own replicas
+bootstrap:                       # mirrors classic queues, which RabbitMQ 4 refuses; quorum queues have their own replicas
   after: {port: client}
   command: >
+    [ {option.queue} = quorum ] ||
     HOME={data} RABBITMQ_CTL_ERL_ARGS="-setcookie squall" /usr/lib/rabbitmq/bin/rabbitmqctl -n rabbit@{name}
     set_policy mirrors . '{"ha-mode": "all", "ha-sync-mode": "automatic"}'
 

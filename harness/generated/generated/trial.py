@@ -198,8 +198,11 @@ class Trial:
     def hunt(self, twin: str, hunt: list[str], seeds: int, split: str) -> Done:
         """A hunt in one or several commands. The last must have the colour of the whole."""
         whole, half = ([*hunt, "--seeds", str(it)] for it in (seeds, seeds // 2))
-        if split == "shards":
-            known = hunt[hunt.index("--known") :][:2] if "--known" in hunt else []
+        known = hunt[hunt.index("--known") :][:2] if "--known" in hunt else []
+        if split == "workers":
+            worker = [*half, "--share", "place", "--store", "parts"]
+            commands = [worker, worker, ["hunt", "--merge", "place", *known]]
+        elif split == "shards":
             shards = [[*half, "--shard", f"{it}/2", "--store", "parts"] for it in "12"]
             commands = [*shards, ["hunt", "--merge", "parts", *known]]
         elif split == "resumed":

@@ -75,7 +75,7 @@ impl Inherited {
             Ok(ptrace::traceme()?)
         };
         // SAFETY: it allocates nothing and takes no lock.
-        let child = unsafe { command.pre_exec(before) }.spawn()?;
+        let child = unsafe { command.pre_exec(before) }.spawn().map_err(with_likely_cause)?;
         Ok(Pid::from_raw(child.id() as i32))
     }
 
@@ -95,6 +95,16 @@ impl Inherited {
                 Err(e)
             }
         }
+    }
+}
+
+/// A child can report only the number of its error, and a refused `execve` has another one.
+fn with_likely_cause(error: io::Error) -> io::Error {
+    match error.raw_os_error() {
+        Some(libc::EPERM) => io::Error::other(format!(
+            "{error}; a simulation needs `ptrace`, which a seccomp profile, kernel.yama.ptrace_scope or a debugger may forbid"
+        )),
+        _ => error,
     }
 }
 

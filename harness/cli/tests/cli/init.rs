@@ -171,3 +171,19 @@ fn a_compose_file_with_a_test_stays_the_description() {
     let (exit, text) = said(&dir, &["run", ".", "--check"]);
     assert!(exit == 0 && text.contains("commands"), "{text}");
 }
+
+#[test]
+fn a_job_needs_a_description_and_is_the_only_file_written() {
+    let dir = project(&[]);
+    let (code, text) = said(&dir, &["init", "--job", "slurm"]);
+    assert!(code == 254 && text.contains("run `squall init` first"), "{text}");
+    let dir = project(&[("squall.yaml", "name: mine\n"), ("squall-job.sh", "mine")]);
+    for engine in ["kubernetes", "slurm"] {
+        assert_eq!(said(&dir, &["init", "--job", engine]).0, 0);
+    }
+    let jobs: serde_json::Value = serde_yaml::from_str(&read(&dir, "squall-job.yaml")).unwrap();
+    let command = &jobs["items"][0]["spec"]["template"]["spec"]["containers"][0]["command"];
+    assert_eq!([&command[2], &command[3]], ["squall.yaml", "--share"]);
+    assert_eq!(read(&dir, "squall-job.sh"), "mine");
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 3);
+}

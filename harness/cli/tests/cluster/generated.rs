@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 51] = [
+const NIGHTLY: [(&str, &str, &str); 52] = [
     ("all_services", "1-40", "services=yes"),
     ("services_on_local", "1-20", "services=yes provider=local"),
     ("hang_at_a_low_rate", "1-3", "twist=service-pool-without-timeout fault=half-open sparse=yes"),
@@ -75,6 +75,7 @@ const NIGHTLY: [(&str, &str, &str); 51] = [
         "1-3",
         "twist=loses trial=hunt split=shards,resumed,nights way=own members=none apps=0 shrinks=no",
     ),
+    ("hunts_of_workers", "1-3", "trial=hunt split=workers members=none apps=0 shrinks=no"),
     ("sham_fixes", "1-3", "twist=complaint-becomes-a-crash,two-leaders-scaled-down trial=replay way=health"),
     ("task_group", "1", "twist=in-a-task-group package=python members=none fault=none"),
     (

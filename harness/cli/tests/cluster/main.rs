@@ -37,6 +37,7 @@ mod one_system;
 mod operations;
 mod opinions;
 mod planted;
+mod platforms;
 mod postgresql;
 mod power_loss;
 mod privacy;
@@ -54,6 +55,7 @@ mod suites;
 mod support;
 mod systems;
 mod untouched;
+mod workers;
 mod workloads;
 mod written;
 
@@ -83,6 +85,8 @@ fn main() -> ExitCode {
             maelstrom::tests(),
             replay::tests(),
             opinions::tests(),
+            workers::tests(),
+            platforms::tests(),
             sabotage::tests(),
             services::tests(),
             suites::tests(),

@@ -36,6 +36,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("trouble_before_a_disk_fault_is_not_excused", a_fault_excuses_only_later_trouble),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
+        Test::new("workers_doubt_a_blind_test", blindness_reaches_the_merge_of_workers),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
         Test::new("hunts_notice_errors_in_checks", notices::errors_in_checks_are_not_green),
         Test::new(
@@ -288,6 +289,13 @@ fn test_commands_are_tried() {
     // It fails without a server, and compares nothing.
     let done = hunt(2, "./counter $DB 'add 1'");
     assert_eq!(results(&done), ["not-noticed", "not-noticed", "not-tried", "noticed"]);
+}
+
+fn blindness_reaches_the_merge_of_workers() {
+    let project = Project::new("", "nothing");
+    project.hunt(0, "--seeds 2 --share place --no-harms --store a");
+    project.hunt(2, "--seeds 2 --share place --store b");
+    project.shows(&project.squall(2, "hunt --merge place"), "noticed none of the harms");
 }
 
 fn blindness_survives_shards_and_resuming() {

@@ -1,0 +1,142 @@
+//! One hunt of several workers that meet in a folder. `.ci/engines` has buckets, Slurm and Kubernetes.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::{Duration, SystemTime};
+
+use serde_json::{Value as Json, json};
+use squall_testing::Test;
+use tempfile::TempDir;
+
+use crate::support::{Done, finish, squall, wait_until};
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("workers_explain_a_finding_once", a_finding_is_explained_once_and_verified),
+        Test::new("workers_may_be_lost", a_merge_tells_running_workers_from_lost_ones),
+        Test::new("workers_report_what_others_have_found", a_worker_is_not_green_beside_a_finding),
+    ]
+}
+
+const WORKER: &str = "c.yaml --share place --no-harms --no-second-opinion";
+
+/// A system whose only program is the script `db`. Workers draw their seeds, so it fails with all or with none.
+struct Project(TempDir);
+
+impl Project {
+    fn new(first_line: &str) -> Project {
+        let project = Project(tempfile::tempdir().expect("a folder"));
+        let target =
+            json!({"name": "t", "roles": {"db": {"command": ["/bin/sh", "{dir}/db"]}}, "trouble": ["FATAL"]});
+        project.write("t.yaml", &target.to_string());
+        project.write("c.yaml", "warm_up: 50ms\ntime_limit: 200ms\nfaults: none\ntargets: [./t.yaml]\n");
+        project.script(first_line);
+        project
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        fs::write(self.0.path().join(file), text).expect("a file");
+    }
+
+    fn script(&self, first_line: &str) {
+        self.write("db", &format!("{first_line}\nexec sleep 900\n"));
+    }
+
+    fn command(&self, args: &str) -> Command {
+        let mut command = squall();
+        command
+            .current_dir(self.0.path())
+            .args(["hunt", "--format", "json", "--parallel", "1"])
+            .args(args.split(' '));
+        command
+    }
+
+    fn hunt(&self, code: i32, args: &str, says: &str) -> Done {
+        let done = finish(&mut self.command(args));
+        assert!(
+            done.code == Some(code) && done.stderr.contains(says),
+            "{args}: {:?}: {}",
+            done.code,
+            done.stderr
+        );
+        done
+    }
+
+    fn reports(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.0.path().join("place/workers")).into_iter().flatten().flatten();
+        entries.filter(|it| !it.file_name().to_string_lossy().starts_with('.')).map(|it| it.path()).collect()
+    }
+
+    fn let_time_pass(&self, time: Duration) {
+        for report in self.reports() {
+            File::open(report).and_then(|it| it.set_modified(SystemTime::now() - time)).expect("own file");
+        }
+    }
+}
+
+fn column(done: &Done, table: &str, field: &str) -> Json {
+    done.json[table].as_array().expect("a list").iter().map(|row| row[field].clone()).collect()
+}
+
+fn a_finding_is_explained_once_and_verified() {
+    let project = Project::new("echo FATAL");
+    let finder = project.hunt(1, &format!("{WORKER} --seeds 1 --no-shrink --store parts/a"), "NEW finding");
+    let signature = &finder.json["findings"][0]["signature"];
+    project.hunt(1, "--merge place --verify=false", "1 finding not shrunk yet");
+    // The second worker makes the example again from its recipe, and the third has nothing left to do.
+    let second = project.hunt(1, &format!("{WORKER} --seeds 1 --store parts/b"), "explaining");
+    let third = project.hunt(1, &format!("{WORKER} --seeds 1 --store parts/c"), "one worker's part");
+    assert_eq!(second.json["workers"][0]["explained"], json!([signature]));
+    assert_eq!(
+        [&third.json["workers"][0]["explained"], &third.json["findings"][0]["run"]],
+        [&json!([]), &Json::Null]
+    );
+
+    for paths in ["parts", "place", "place parts store"] {
+        let merged = project.hunt(1, &format!("--merge {paths}"), "3 workers: 3 ended");
+        let finding = &merged.json["findings"][0];
+        assert_eq!(column(&merged, "findings", "runs"), json!([4]), "{paths}");
+        assert_eq!(finding["verification"]["result"], "identical", "{paths}");
+        assert!(finding["story"].is_object(), "{finding}");
+        assert!(project.0.path().join(finding["smallest"].as_str().expect("a file")).is_file());
+        fs::remove_dir_all(project.0.path().join("store")).ok();
+        project.hunt(1, "--merge place --verify=false", "");
+    }
+
+    project.script("");
+    project.hunt(1, "--merge place", "not repeated where it was merged: ");
+    let next =
+        project.hunt(0, "c.yaml --from place --keep-going --seeds 1 --no-harms --store next", "absent");
+    assert_eq!(column(&next, "findings", "signature"), json!([signature]));
+}
+
+fn a_merge_tells_running_workers_from_lost_ones() {
+    let project = Project::new("");
+    project.hunt(254, "--merge place --wait 1s", "no worker has written to place");
+    let mut victim = project.command(&format!("{WORKER} --shard 1/2 --store a"));
+    let mut victim = victim.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("squall starts");
+    wait_until("the first report", || !project.reports().is_empty());
+    victim.kill().and_then(|()| victim.wait()).expect("a child");
+    project.hunt(2, "--merge place", "1 worker still running");
+    project.let_time_pass(Duration::from_secs(600));
+    project.hunt(2, "--merge place", "only 0 of 2 workers reached the end");
+    project.hunt(0, &format!("{WORKER} --seeds 1 --shard 2/2 --store b"), "");
+    let merged = project.hunt(0, "--merge place --wait 1h", "warning: lost workers");
+    assert_eq!(column(&merged, "workers", "state").as_array().map(Vec::len), Some(2));
+
+    project.hunt(254, &format!("{WORKER} --seeds 1 --faults kill --store c"), "a place of its own");
+    project.let_time_pass(Duration::from_secs(24 * 3600));
+    project.hunt(254, &format!("{WORKER} --seeds 1 --store c"), "name a new place");
+    assert_eq!(project.reports().len(), 2);
+    project.hunt(254, "--merge c", "holds no hunt");
+}
+
+fn a_worker_is_not_green_beside_a_finding() {
+    let project = Project::new("echo FATAL");
+    let finder = project.hunt(1, &format!("{WORKER} --seeds 1 --no-shrink"), "");
+    project.script("");
+    project.hunt(2, &format!("{WORKER} --seeds 1 --no-shrink"), "other workers have 1 new finding");
+    project.write("known.txt", finder.json["findings"][0]["signature"].as_str().expect("a signature"));
+    project.hunt(0, &format!("{WORKER} --seeds 1 --known known.txt"), "nothing found");
+}

@@ -100,9 +100,14 @@ impl Place {
         Ok(Place { name, files })
     }
 
-    /// Whether `path` is a URL, or a folder in which workers have met.
-    pub fn is_at(path: &Path) -> bool {
-        scheme(&path.to_string_lossy()).is_some() || [BOARD, WORKERS].iter().all(|it| path.join(it).is_dir())
+    /// Whether `path` is meant as a URL.
+    pub fn is_remote(path: &Path) -> bool {
+        scheme(&path.to_string_lossy()).is_some()
+    }
+
+    /// Whether workers have met in this folder.
+    pub fn has_workers(dir: &Path) -> bool {
+        Folder(dir.to_owned()).list(WORKERS).is_ok_and(|all| all.iter().any(|it| is_id(&it.name)))
     }
 
     /// The workers, in the order of their ids.
@@ -138,8 +143,10 @@ impl fmt::Display for Place {
     }
 }
 
+/// The scheme and the rest. `s3:` without its slashes is a typing error, and no name of a folder.
 fn scheme(text: &str) -> Option<(&str, &str)> {
-    text.split_once("://").filter(|(scheme, _)| scheme.chars().all(|c| c.is_ascii_alphanumeric()))
+    let url = text.split_once("://").filter(|(scheme, _)| scheme.chars().all(|c| c.is_ascii_alphanumeric()));
+    url.or(text.starts_with("s3:").then_some(("s3", "")))
 }
 
 pub(crate) fn is_id(name: &str) -> bool {

@@ -93,4 +93,5 @@ fn a_place_holds_one_hunt() {
     assert!(refused.is_lasting && refused.to_string().contains("a place of its own"), "{refused}");
     assert_eq!(place.workers().unwrap().len(), 1);
     assert!(Place::at(Path::new("gs://bucket")).unwrap_err().to_string().contains("AWS_ENDPOINT_URL"));
+    assert!(Place::at(Path::new("s3:/bucket")).unwrap_err().to_string().contains("s3://BUCKET"));
 }

@@ -31,7 +31,10 @@ async fn run(registry: &Registry, provider: ProviderChoice) -> anyhow::Result<()
     };
     let fitted = fit(registry, &mut campaign).await?;
     let plan = fitted.plans.first().context("the trial has no run")?;
-    let dir = tempfile::Builder::new().prefix("squall-doctor-").tempdir();
+    // Runs need no temporary folder, so one that cannot be written must not count against them.
+    let dir = [std::env::temp_dir(), ".".into()]
+        .into_iter()
+        .find_map(|it| tempfile::TempDir::with_prefix_in("squall-doctor-", it).ok());
     let dir = dir.context("no temporary folder can be made; set TMPDIR to one that can be written")?;
     // A node may leave files that an ordinary removal cannot reach.
     let runs = dir.path().join("runs");

@@ -15,6 +15,9 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("workers_explain_a_finding_once", a_finding_is_explained_once_and_verified),
         Test::new("workers_may_be_lost", a_merge_tells_running_workers_from_lost_ones),
+        Test::new("workers_lose_no_finding_to_a_careless_merge", no_finding_is_lost_in_a_merge),
+        Test::new("workers_owe_retries_and_harms", a_merge_asks_for_retries_and_harms),
+        Test::new("workers_keep_two_causes_apart", two_causes_of_one_symptom_stay_apart).nightly(),
         Test::new("workers_report_what_others_have_found", a_worker_is_not_green_beside_a_finding),
     ]
 }
@@ -123,11 +126,13 @@ fn a_merge_tells_running_workers_from_lost_ones() {
     project.hunt(2, "--merge place", "only 0 of 2 workers reached the end");
     project.hunt(0, &format!("{WORKER} --seeds 1 --shard 2/2 --store b"), "");
     let merged = project.hunt(0, "--merge place --wait 1h", "warning: lost workers");
+    project.hunt(0, "--merge a b place", "1 ended, 0 running, 1 lost");
     assert_eq!(column(&merged, "workers", "state").as_array().map(Vec::len), Some(2));
 
     project.hunt(254, &format!("{WORKER} --seeds 1 --faults kill --store c"), "a place of its own");
     project.let_time_pass(Duration::from_secs(24 * 3600));
     project.hunt(254, &format!("{WORKER} --seeds 1 --store c"), "name a new place");
+    project.hunt(2, "--merge place --wait 1h", "for 24 hours");
     assert_eq!(project.reports().len(), 2);
     project.hunt(254, "--merge c", "holds no hunt");
 }
@@ -139,4 +144,65 @@ fn a_worker_is_not_green_beside_a_finding() {
     project.hunt(2, &format!("{WORKER} --seeds 1 --no-shrink"), "other workers have 1 new finding");
     project.write("known.txt", finder.json["findings"][0]["signature"].as_str().expect("a signature"));
     project.hunt(0, &format!("{WORKER} --seeds 1 --known known.txt"), "nothing found");
+}
+
+fn no_finding_is_lost_in_a_merge() {
+    let project = Project::new("");
+    let worker = format!("{WORKER} --seeds 1 --no-shrink");
+    project.hunt(0, &format!("{worker} --store a"), "");
+    for copy in ["b", "old"] {
+        assert!(
+            Command::new("cp")
+                .current_dir(project.0.path())
+                .args(["-a", "a", copy])
+                .status()
+                .expect("cp runs")
+                .success()
+        );
+    }
+    // Two copies of one worker are resumed, and only the first meets the bug.
+    project.script("echo FATAL");
+    let finder = project.hunt(1, &format!("{worker} --store a --resume"), "");
+    project.script("");
+    project.hunt(2, &format!("{worker} --store b --resume"), "other workers have");
+    project.hunt(1, "--merge place --verify=false --store merged", "2 workers");
+    project.hunt(1, "--merge merged old --verify=false", "");
+    project.hunt(2, "--merge b", "whose report is not among these");
+
+    fs::rename(project.0.path().join("place"), project.0.path().join("old/place")).expect("own folder");
+    project.hunt(1, "--merge old --verify=false", "");
+    let report = format!("old/place/workers/{}", finder.json["workers"][0]["id"].as_str().expect("an id"));
+    fs::remove_file(project.0.path().join(report)).expect("own file");
+    project.hunt(2, "--merge old/place", "whose report is not among these");
+}
+
+fn a_merge_asks_for_retries_and_harms() {
+    let project = Project::new("echo FATAL");
+    let finder = project.hunt(1, "c.yaml --share first --seeds 1 --no-shrink", "");
+    project.write("known.txt", finder.json["findings"][0]["signature"].as_str().expect("a signature"));
+    project.hunt(2, "--merge first --known known.txt", "whether the test can fail");
+    project.script("");
+    project.hunt(0, &format!("{WORKER} --from first --seeds 1 --shard 2/2"), "");
+    project.hunt(2, "--merge place", "no worker has retried 1 finding");
+    project.hunt(0, &format!("{WORKER} --from first --seeds 1 --shard 1/2"), "");
+    project.hunt(0, "--merge place", "absent");
+}
+
+fn two_causes_of_one_symptom_stay_apart() {
+    let project = Project::new(
+        "[ ! -e started ] || echo FATAL; touch started; while :; do a=$(date +%s); sleep 0.2; [ $(($(date +%s) - a)) -lt 2 ] || echo FATAL; done",
+    );
+    let campaign =
+        "warm_up: 50ms\ntime_limit: 5s\ntargets: [./t.yaml]\nschedule: [{at: 1s, for: 3s, fault: FAULT}]\n";
+    // Two places stand for two workers that have not seen each other's note yet.
+    for (fault, flags) in [("pause", "--store a"), ("kill", "--store b --no-shrink")] {
+        project.write("c.yaml", &campaign.replace("FAULT", fault));
+        project.hunt(
+            1,
+            &format!("c.yaml --share {fault} --no-harms --no-second-opinion --seeds 1 {flags}"),
+            "",
+        );
+    }
+    let merged = project.hunt(1, "--merge pause kill --verify=false", "2 new findings");
+    assert!(column(&merged, "findings", "signature").to_string().contains("@needs:pause"), "{}", merged.json);
 }

@@ -102,7 +102,16 @@ impl Causes {
     /// Adds a finding from its signature, if that says what it needs.
     pub fn add_named(&mut self, signature: &str) {
         if let Some((symptom, needed)) = signature.rsplit_once(MARK) {
-            self.add(symptom, needed.split('+').filter(|it| *it != NOTHING).map(str::to_owned).collect());
+            let needed: FaultKinds =
+                needed.split('+').filter(|it| *it != NOTHING).map(str::to_owned).collect();
+            // An earlier hunt's first finding with this symptom may be this one, and would take its runs under the plain signature.
+            let may_be_it =
+                |it: &Cause| if it.is_measured { it.harms == needed } else { it.harms.is_superset(&needed) };
+            self.all
+                .entry(symptom.to_owned())
+                .or_default()
+                .retain(|it| !(it.suffix.is_empty() && may_be_it(it)));
+            self.add(symptom, needed);
         }
     }
 
@@ -327,6 +336,19 @@ mod tests {
         earlier.after("t/a", Some(harms(&["pause"])));
         later.merge(earlier);
         assert_eq!(later.of("t/a", &harms(&["pause"])), unless(&["pause"]));
+    }
+
+    #[test]
+    fn a_known_cause_keeps_its_runs_in_a_later_hunt() {
+        for is_measured in [false, true] {
+            let mut causes = Causes::default();
+            causes.of("t/a", &harms(&["clock", "kill"]));
+            if is_measured {
+                causes.record_needed_faults("t/a", harms(&["kill"]));
+            }
+            causes.add_named("t/a@needs:kill");
+            assert_eq!(causes.of("t/a", &harms(&["clock", "kill"])), unless(&["kill"]));
+        }
     }
 
     #[test]

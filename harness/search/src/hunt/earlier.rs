@@ -4,78 +4,28 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use squall_campaign::{Refused, home};
 use squall_engine::Error;
 use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking, Tried};
-use squall_share::Place;
 
 use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
-use super::record::{MANIFEST, REPORT, Record, State};
+use super::record::{Record, State};
 use super::shared::gather::Gathered;
-use super::shared::sum;
+use super::shared::{parts, sum};
+use super::sources::Sources;
 use super::verdict::blind::add_test;
 use super::verdict::doubts_of_part;
 use super::{coverage, mishaps};
 
-/// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
-const DEPTH: usize = 4;
 /// The number of newest hunts that are read. Each has inherited from those before it.
 const INHERITED_MAX: usize = 256;
 /// The number of findings that are carried over.
 const CARRIED_MAX: usize = 200;
 
-/// The folders of the hunts at or below these paths, oldest first. Each path must exist.
-pub(super) fn find(paths: &[PathBuf], flag: &str) -> Result<Vec<PathBuf>, Refused> {
-    fn walk(dir: &Path, depth: usize, found: &mut Vec<PathBuf>) {
-        if dir.join(MANIFEST).is_file() || dir.join(REPORT).is_file() && dir.join("corpus.json").is_file() {
-            found.extend(dir.canonicalize());
-        } else if depth > 0 {
-            let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-            // A copy of a store may have a folder in place of the link `latest`.
-            let entries = entries.filter(|entry| entry.file_name() != "latest");
-            let folders = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-            folders.for_each(|entry| walk(&entry.path(), depth - 1, found));
-        }
-    }
-    let mut found = Vec::new();
-    for path in paths.iter().map(|path| home::expand(path)) {
-        fs::read_dir(&path).map_err(|e| {
-            Refused(format!(
-                "{flag}: {} cannot be read: {e}; name a store or a hunt's folder",
-                path.display()
-            ))
-        })?;
-        walk(&path, DEPTH, &mut found);
-    }
-    found.sort_by(|a, b| (a.file_name(), a).cmp(&(b.file_name(), b)));
-    found.dedup();
-    Ok(found)
-}
-
 fn read(dir: &Path) -> anyhow::Result<Record> {
     let (mut record, lines) = Record::open(dir, false)?;
     catch_up(&mut record, &lines, Known::default());
     Ok(record)
-}
-
-/// The hunts of `--from`.
-#[derive(Debug)]
-pub(super) struct Earlier {
-    folders: Vec<PathBuf>,
-    places: Vec<PathBuf>,
-}
-
-impl Earlier {
-    pub fn at(paths: &[PathBuf]) -> Result<Earlier, Refused> {
-        let (places, others): (Vec<_>, Vec<_>) =
-            paths.iter().map(|path| home::expand(path)).partition(|it| Place::is_at(it));
-        Ok(Earlier { folders: find(&others, "--from")?, places })
-    }
-
-    pub fn len(&self) -> usize {
-        self.folders.len() + self.places.len()
-    }
 }
 
 /// What a new hunt inherits.
@@ -84,19 +34,22 @@ pub(super) struct Inheritance {
     state: State,
     findings: Vec<Finding>,
     tried: Tried,
+    /// The hunts and workers that it comes from.
+    pub count: u64,
 }
 
 impl Inheritance {
     /// What was tried counts only for hunts of one of these `targets`.
-    pub fn of(hunts: &Earlier, targets: &[String]) -> anyhow::Result<Inheritance> {
+    pub fn of(sources: &Sources, targets: &[String]) -> anyhow::Result<Inheritance> {
         let mut all = Inheritance::default();
         // The hunts of one shard come one after the other, and workers run side by side.
         let mut ages = BTreeMap::new();
         let workers =
-            hunts.places.iter().map(|place| Gathered::some(place)).collect::<Result<Vec<_>, _>>()?;
-        let stored = hunts.folders.iter().rev().take(INHERITED_MAX).map(|dir| read(dir));
+            sources.places.iter().map(|place| Gathered::some(place)).collect::<Result<Vec<_>, _>>()?;
+        let stored = sources.hunts.iter().rev().take(INHERITED_MAX).map(|dir| read(dir));
         for record in workers.into_iter().flatten().map(Ok).chain(stored) {
             let mut record = record?;
+            all.count += 1;
             let is_own = |hunted: &String| {
                 targets.iter().any(|name| format!("{hunted} ").starts_with(&format!("{name} ")))
             };
@@ -152,13 +105,8 @@ fn absorb(state: &mut State, other: State) {
 
 /// Reads the hunts that a merge combines. The result of an earlier merge is left out if all its parts are given.
 /// Otherwise some runs count twice, but no finding is lost.
-pub(super) fn parts(paths: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
-    for path in paths {
-        if find(std::slice::from_ref(path), "--merge")?.is_empty() {
-            return Err(Refused(format!("--merge: {} holds no hunt", path.display())).into());
-        }
-    }
-    let mut parts = find(paths, "--merge")?.iter().map(|dir| read(dir)).collect::<Result<Vec<_>, _>>()?;
+pub(super) fn parts(hunts: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
+    let mut parts = hunts.iter().map(|dir| read(dir)).collect::<Result<Vec<_>, _>>()?;
     // The same hunt may have been copied to several places.
     parts.dedup_by(|a, b| name(a) == name(b) && a.report == b.report);
     // A hunt that moved to another provider is represented by its second folder.
@@ -183,11 +131,9 @@ fn name(record: &Record) -> String {
 
 /// Fills a new hunt with the sum of `parts`, and copies one example run of each finding.
 pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> {
-    let (report, parts) = (&mut into.report, each_worker_once(parts));
-    // Workers agree on what a signature means, although only one of them has its story.
-    let mut of_workers: BTreeMap<String, (PathBuf, Finding)> = BTreeMap::new();
+    let (report, parts) = (&mut into.report, parts::each_worker_once(parts));
     report.progress = summed_progress(&parts);
-    let (mut findings, mut copies) = (Vec::new(), BTreeMap::new());
+    let (mut findings, mut of_workers, mut copies) = (Vec::new(), Vec::new(), BTreeMap::new());
     for part in parts {
         report.merged.push(name(&part));
         add_evidence(report, &part);
@@ -206,20 +152,10 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             notice.run = if report.notices.iter().any(has_example) { None } else { take(&notice.run)? };
             mishaps::add(report, notice);
         }
-        for finding in other.findings {
-            if !is_worker {
-                findings.push((dir.clone(), finding));
-                continue;
-            }
-            let (dir, finding) = match of_workers.remove(&finding.signature) {
-                None => (dir.clone(), finding),
-                Some((_, own)) if rank(&finding) > rank(&own) => (dir.clone(), combined(finding, own)),
-                Some((its, own)) => (its, combined(own, finding)),
-            };
-            of_workers.insert(finding.signature.clone(), (dir, finding));
-        }
+        let located = other.findings.into_iter().map(|finding| (dir.clone(), finding));
+        if is_worker { of_workers.extend(located) } else { findings.extend(located) }
     }
-    findings.extend(of_workers.into_values());
+    findings.extend(parts::join_findings(of_workers));
     sum::complete(report);
     // Each finding of an unknown cause is compared with the known causes, before it joins others and loses their faults.
     findings.sort_by_key(|(_, finding)| needed(finding).is_none());
@@ -248,35 +184,13 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
 }
 
 /// Which of two hunts has the better example of a finding.
-fn rank(finding: &Finding) -> [bool; 4] {
+pub(super) fn rank(finding: &Finding) -> [bool; 4] {
     let Finding { runs, run, shrinking, .. } = finding;
     [*runs > 0, run.is_some(), *shrinking == Shrinking::Done, *shrinking != Shrinking::Pending]
 }
 
-/// A worker may be given both in its place and in its store. Its later report counts, or that of the place, which knows if it is lost.
-/// An earlier merge of the same workers is left out.
-fn each_worker_once(parts: Vec<Record>) -> Vec<Record> {
-    let mut places: BTreeMap<String, usize> = BTreeMap::new();
-    let mut kept: Vec<Record> = Vec::new();
-    for part in parts {
-        let place = part.report.worker().map(|it| *places.entry(it.id.clone()).or_insert(kept.len()));
-        match place.and_then(|place| kept.get_mut(place)) {
-            Some(same) if part.report.seconds >= same.report.seconds => *same = part,
-            Some(_) => {}
-            None => kept.push(part),
-        }
-    }
-    let is_repeated = |HuntReport { merged, workers, .. }: &HuntReport| {
-        !merged.is_empty()
-            && merged.len() == workers.len()
-            && workers.iter().all(|it| places.contains_key(&it.id))
-    };
-    kept.retain(|part| !is_repeated(&part.report));
-    kept
-}
-
 /// The faults that a finding was shown to need.
-fn needed(finding: &Finding) -> Option<&[String]> {
+pub(super) fn needed(finding: &Finding) -> Option<&[String]> {
     finding.story.as_ref()?.needed.as_deref()
 }
 
@@ -357,7 +271,7 @@ fn add_totals(report: &mut HuntReport, other: &HuntReport) {
 }
 
 /// One finding from two hunts, with the example of `kept` and the earlier of the two discoveries.
-fn combined(mut kept: Finding, other: Finding) -> Finding {
+pub(super) fn combined(mut kept: Finding, other: Finding) -> Finding {
     kept.first_seen = kept.first_seen.min(other.first_seen);
     if other.runs == 0 {
         return kept;

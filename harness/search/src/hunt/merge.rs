@@ -8,7 +8,6 @@ use squall_engine::Stop;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::Verification;
 use squall_reports::text::{counted, gist, shorten};
-use squall_share::Place;
 
 use super::attempt::{SCRATCH, remove};
 use super::causes::symptom_of;
@@ -16,6 +15,7 @@ use super::groups::Groups;
 use super::known::Known;
 use super::record::Record;
 use super::shared::gather::Gathered;
+use super::sources::Sources;
 use super::{HuntOptions, HuntSummary, Tally, conclude, earlier};
 use crate::SearchObserver;
 use crate::experiment::{Ended, FailureId, Pace, Runner};
@@ -46,17 +46,10 @@ impl Merged {
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<Merged> {
         let known = Known::read(options.known.as_deref(), options.update_known)?;
-        // A place in which no worker has begun yet does not look like one.
-        let is_place = |path: &PathBuf| {
-            Place::is_at(path)
-                || options.wait.is_some()
-                    && !earlier::find(std::slice::from_ref(path), "").is_ok_and(|it| !it.is_empty())
-        };
-        let (places, folders): (Vec<_>, Vec<_>) =
-            paths.iter().map(|path| home::expand(path)).partition(is_place);
+        let Sources { hunts, places } = Sources::to_merge(paths, options.wait.is_some())?;
         let gather = |path: &PathBuf| Gathered::all(path, options.wait.unwrap_or_default(), observer);
         let (mut parts, places) =
-            (earlier::parts(&folders)?, places.iter().map(gather).collect::<Result<Vec<_>, _>>()?);
+            (earlier::parts(&hunts)?, places.iter().map(gather).collect::<Result<Vec<_>, _>>()?);
         let workers: usize = places.iter().map(|it| it.records.len()).sum();
         let what = if parts.is_empty() { "worker" } else { "hunt" };
         observer.hunt_noted(&format!("merging {}", counted((parts.len() + workers) as u64, what)));

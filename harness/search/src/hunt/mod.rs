@@ -41,6 +41,7 @@ mod shared;
 mod shares;
 mod shrinker;
 mod sites;
+mod sources;
 mod space;
 mod steering;
 mod summary;
@@ -65,14 +66,15 @@ use squall_reports::text::{counted, shorten};
 use crate::SearchObserver;
 use crate::experiment::Slots;
 use attempt::Shared;
-use earlier::{Earlier, Inheritance};
+use earlier::Inheritance;
 use extras::Extras;
 use groups::Groups;
 use guide::Guide;
 use known::Known;
 use record::Record;
 use search::Search;
-use shared::Peers;
+use shared::{Duties, Peers};
+use sources::Sources;
 use space::Space;
 
 pub use merge::{Merged, merge_hunts};
@@ -154,7 +156,7 @@ impl<'a> Hunt<'a> {
         }
         let options = &options;
         let known = Known::read(options.known.as_deref(), options.update_known)?;
-        let from = Earlier::at(&options.from)?;
+        let from = Sources::to_continue(&options.from)?;
         if options.resume {
             let (_, manifest) = Record::newest(&home::expand(&options.store), options.shard)?;
             if manifest["provider"] == ProviderChoice::default().name()
@@ -192,7 +194,7 @@ impl<'a> Hunt<'a> {
         &self,
         options: &HuntOptions,
         known: &Known,
-        from: &Earlier,
+        from: &Sources,
         stop: &Stop,
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<HuntSummary> {
@@ -201,17 +203,15 @@ impl<'a> Hunt<'a> {
             observer.hunt_noted(&format!("the simulation cannot be used: {why}"));
             observer.hunt_noted("hunting on `local` in real time; a seed does not repeat a run there, so findings are confirmed by repetition");
         }
-        let (mut record, groups) = self.open(options, known.clone(), from)?;
+        let (mut record, groups, inherited) = self.open(options, known.clone(), from)?;
         record.report.provider = self.provider.name().to_owned();
         observer.hunt_started(&record.dir, record.report.runs() as usize, self.space.dropped());
         self.begin_execution(&mut record, options, observer)?;
-        let peers =
-            options.share.as_ref().map(|place| self.join(place, &mut record, observer)).transpose()?;
         if let Some(added) = self.space.additions() {
             observer.hunt_noted(&added);
         }
         if !options.from.is_empty() {
-            let (hunts, findings) = (from.len() as u64, record.report.findings.len() as u64);
+            let (hunts, findings) = (inherited, record.report.findings.len() as u64);
             observer.hunt_noted(&format!(
                 "continuing from {} with {}",
                 counted(hunts, "earlier hunt"),
@@ -231,12 +231,19 @@ impl<'a> Hunt<'a> {
                 retries.push(recipe.clone());
             }
         }
+        let due = retries.clone();
         let retries =
             retries.into_iter().enumerate().filter(|(place, _)| options.shard.is_none_or(|s| s.has(*place)));
         let retries = retries.map(|(_, recipe)| recipe).collect();
         let abilities = (options.guided, self.provider.runs_in_simulator());
         let guide =
             Guide::new(self.registry, &self.space, &record.state, abilities, options.first_seed(), retries);
+        let duties = Duties {
+            harms: options.harms,
+            retries: due.into_iter().filter_map(|it| Some(guide.retry(it)?.recipe.id)).collect(),
+        };
+        let peers =
+            options.share.as_ref().map(|it| self.join(it, duties, &mut record, observer)).transpose()?;
         let shared = Shared {
             registry: self.registry,
             provider: self.provider.clone(),
@@ -273,12 +280,13 @@ impl<'a> Hunt<'a> {
     fn join(
         &self,
         place: &Path,
+        duties: Duties,
         record: &mut Record,
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<Peers> {
         let hunt = format!("{}-{}", self.provider.name(), self.space.digest()?);
         record.report.running = true;
-        let peers = Peers::join(place, hunt, record).inspect_err(|_| {
+        let peers = Peers::join(place, hunt, duties, record).inspect_err(|_| {
             if record.report.runs() == 0 {
                 attempt::remove(&record.dir).ok();
             }
@@ -331,23 +339,29 @@ impl<'a> Hunt<'a> {
         Ok(())
     }
 
-    /// Creates the hunt's folder, or opens the one to resume.
-    fn open(&self, options: &HuntOptions, known: Known, from: &Earlier) -> anyhow::Result<(Record, Groups)> {
+    /// Creates the hunt's folder, or opens the one to resume. Also returns the number of hunts that it continues from.
+    fn open(
+        &self,
+        options: &HuntOptions,
+        known: Known,
+        from: &Sources,
+    ) -> anyhow::Result<(Record, Groups, u64)> {
         let root = home::expand(&options.store);
-        let (mut record, lines) = if options.resume {
+        let (mut record, lines, inherited) = if options.resume {
             let (dir, manifest) = Record::newest(&root, options.shard)?;
             let (record, lines) = Record::open(&dir, true)?;
             self.check_resumable(&record, &manifest)?;
-            (record, lines)
+            (record, lines, 0)
         } else {
             let inheritance = Inheritance::of(from, &self.space.target_names())?;
             let mut record =
                 Record::create(&root, options.shard, Some(&self.space.draw(options.first_seed()).plan))?;
+            let count = inheritance.count;
             inheritance.pass_to(&mut record);
-            (record, Vec::new())
+            (record, Vec::new(), count)
         };
         let groups = ledger::catch_up(&mut record, &lines, known);
-        Ok((record, groups))
+        Ok((record, groups, inherited))
     }
 
     /// Fails unless the stored plan of the first seed is what this hunt would run for it.

@@ -68,6 +68,8 @@ pub(super) struct Search<'a> {
     /// The findings that this execution has examined.
     examined: BTreeSet<String>,
     saved: Instant,
+    /// Whether this worker has left the harms to another.
+    awaits_harms: bool,
 }
 
 type Shrinker<'a> = Pin<Box<dyn Future<Output = Examined> + 'a>>;
@@ -99,6 +101,7 @@ impl<'a> Search<'a> {
             recent,
             samples: Samples::default(),
             saved: begun,
+            awaits_harms: false,
             examined: BTreeSet::new(),
         }
     }
@@ -123,19 +126,21 @@ impl<'a> Search<'a> {
         }
         self.record_end(ended.as_ref().err());
         let tidied = self.save().and_then(|()| remove(&scratch));
-        let left = self.leave().await;
-        ended.and(tidied.map_err(Into::into)).and(left)
+        self.leave().await;
+        ended.and(tidied.map_err(Into::into))
     }
 
-    /// Waits until the other workers' place has this one's results.
-    async fn leave(&mut self) -> anyhow::Result<()> {
-        let Some(peers) = &self.shared.peers else { return Ok(()) };
+    /// Waits until the place has this worker's results. If it does not get them, the worker cannot pass, but its stored report can.
+    async fn leave(&mut self) {
+        let Some(peers) = &self.shared.peers else { return };
         let left = peers.leave(self.shared.stop.is_stopped()).await;
         self.listen();
-        let dir = self.record.dir.display();
-        left.map_err(|e| {
-            anyhow::anyhow!("the last results were not shared: {e}; add {dir} to the paths of `--merge`")
-        })
+        if let Err(error) = left {
+            let dir = self.record.dir.display();
+            let reason =
+                format!("the last results were not shared: {error}; add {dir} to the paths of `--merge`");
+            self.record.report.evidence.of_parts.push(Doubt { reason, broken: true });
+        }
     }
 
     async fn follow_up(&mut self) -> anyhow::Result<()> {

@@ -26,11 +26,11 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
         doubts.extend(super::shared::sum::doubts(report));
     }
     if let Some(worker) =
-        report.worker().filter(|it| it.found_by_others > 0 && report.new_findings().next().is_none())
+        report.worker().filter(|it| !it.found_by_others.is_empty() && report.new_findings().next().is_none())
     {
         doubts.push(Doubt::untested(format!(
             "other workers have {}",
-            counted(worker.found_by_others, "new finding")
+            counted(worker.found_by_others.len() as u64, "new finding")
         )));
     }
     doubts.extend(report.notices.iter().filter_map(about_notice).take(NAMED));

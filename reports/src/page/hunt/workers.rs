@@ -1,6 +1,6 @@
 //! The workers of a hunt on many machines, and what became of its findings where it was merged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
@@ -26,11 +26,15 @@ pub struct Worker {
     pub cpu_seconds: f64,
     /// The signatures of the findings that it has shrunk and explained.
     pub explained: Vec<String>,
-    /// The new findings of other workers that it knows of.
-    pub found_by_others: u64,
+    /// The signatures of the new findings of other workers that it knows of.
+    pub found_by_others: BTreeSet<String>,
+    /// The seeds of earlier hunts' findings that it has not retried; null if it continues from none.
+    pub unretried: Option<BTreeSet<u64>>,
+    /// The workers whose runs it includes since `--resume`, each with their number.
+    pub resumes: BTreeMap<String, u64>,
     /// A digest of what it hunts.
     pub hunt: String,
-    /// Whether it has tried if the test can fail; null if that was not due, and false if it has left that to another.
+    /// Whether it has tried if the test can fail; null if it was told not to.
     pub tried_harms: Option<bool>,
     /// The processor seconds for each piece of work that only one worker needs to do.
     pub single_work: BTreeMap<String, f64>,

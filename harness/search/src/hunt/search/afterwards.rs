@@ -47,7 +47,7 @@ impl Search<'_> {
             self.record.report.evidence.tests.clear();
             return Ok(());
         } else if has_failed || self.shared.stop.is_stopped() {
-            self.own_row().into_iter().for_each(|row| row.tried_harms = row.tried_harms.filter(|it| *it));
+            self.awaits_harms = false;
             return Ok(());
         }
         let own = self.options.time_limit / PART;

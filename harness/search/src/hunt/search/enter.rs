@@ -64,6 +64,9 @@ impl Search<'_> {
             });
             shown.first().into_iter().for_each(|(kind, name)| self.charge(Work::Example(*kind, name), cpu));
         }
+        if let Some(unretried) = self.own_row().and_then(|row| row.unretried.as_mut()) {
+            unretried.remove(&line.seed);
+        }
         self.enter_evidence(&attempt, &line);
         self.enter_mishaps(&attempt, &line);
         for warning in attempt.run.warnings.iter().filter(|it| Warning::read(it).untested().is_some()) {

@@ -32,8 +32,10 @@ impl Search<'_> {
         let Some(peers) = &self.shared.peers else { return };
         peers.news().iter().for_each(|news| self.observer.hunt_noted(news));
         self.shared.take_in();
-        let found = peers.foreign_where(|signature| !self.shared.groups().known.has(signature)).len();
-        self.own_row().into_iter().for_each(|row| row.found_by_others = found as u64);
+        let found = peers.foreign(&self.shared.groups().known).into_iter().map(|(signature, _)| signature);
+        if let Some(row) = self.own_row() {
+            row.found_by_others = found.collect();
+        }
         // Workers that meet a symptom at the same time both give it the plain signature, even if its causes differ. A run
         // that lacks the faults of the explained one is tried again, and then gets a signature of its own.
         for (signature, needed) in self.shared.explained_elsewhere.take() {
@@ -67,7 +69,6 @@ impl Search<'_> {
         let is_open = |signature: &str| {
             self.options.shrink
                 && !self.examined.contains(signature)
-                && !self.shared.groups().known.has(signature)
                 && !peers.is_done(Work::Explanation(signature))
         };
         let own = self.record.report.new_findings().filter(|it| it.run.is_some() && is_open(&it.signature));
@@ -75,7 +76,7 @@ impl Search<'_> {
             Some((it.signature.clone(), self.record.state.examples.get(&it.signature)?.clone()))
         });
         let mut all = Vec::from_iter(own);
-        all.extend(peers.foreign_where(is_open));
+        all.extend(peers.foreign(&self.shared.groups().known).into_iter().filter(|(it, _)| is_open(it)));
         all
     }
 
@@ -87,12 +88,11 @@ impl Search<'_> {
         let longest = usual + 4 * self.shrink_limit() + 2 * LEASE;
         let mut stands_by = false;
         peers.stagger().await;
-        while !self.shared.stop.is_stopped() && search_ended.elapsed() < longest {
+        while !self.shared.stop.is_stopped() && !peers.is_cut_off() && search_ended.elapsed() < longest {
             peers.read_board().await;
             self.listen();
             let open = self.unexplained(peers);
-            let awaits_harms =
-                self.own_row().is_some_and(|it| it.tried_harms == Some(false)) && !peers.is_done(Work::Harms);
+            let awaits_harms = self.awaits_harms && !peers.is_done(Work::Harms);
             if open.is_empty() && !awaits_harms {
                 break;
             }
@@ -167,17 +167,19 @@ impl Search<'_> {
         &mut self,
         harm: impl AsyncFnOnce(&mut Self) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        // A worker without a passing run has nothing to harm.
-        let is_able = self.shared.peers.is_none() || self.tally.passed > 0;
-        self.own_row().into_iter().for_each(|row| row.tried_harms = is_able.then_some(false));
         if let Some(peers) = &self.shared.peers {
+            // A worker without a passing run has nothing to harm. If known findings failed them all, no other has either.
+            if self.tally.passed == 0 {
+                let has_verdicts = self.tally.failed > 0;
+                self.own_row().into_iter().for_each(|row| row.tried_harms = Some(has_verdicts));
+                return harm(self).await;
+            }
             peers.stagger().await;
         }
-        if !is_able || !self.may_do(Work::Harms).await {
+        self.awaits_harms = !self.may_do(Work::Harms).await;
+        if self.awaits_harms {
             return Ok(());
         }
-        // If this worker is lost now, its report must say that the harms are missing.
-        self.save()?;
         let (before, harmed) = (cpu_time(), harm(self).await);
         let is_finished = harmed.is_ok() && !self.shared.stop.is_stopped();
         self.charge(Work::Harms, cpu_time().saturating_sub(before));

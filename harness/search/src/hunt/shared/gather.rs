@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use squall_campaign::Refused;
 use squall_history::SCHEMA_VERSION;
-use squall_reports::hunt::{HuntReport, WorkerState};
-use squall_reports::text::{counted, seconds};
+use squall_reports::hunt::{Doubt, HuntReport, WorkerState};
+use squall_reports::text::counted;
 use squall_share::{Board, Kind, PERIOD, Place, Present};
 
-use super::peers::STALE;
+use super::peers::{STALE, signatures};
 use super::sum::missing_shards;
 use super::{Sent, failed};
 use crate::SearchObserver;
@@ -36,13 +36,14 @@ impl Gathered {
         let (place, begun) = (Place::at(path).map_err(failed)?, Instant::now());
         let mut records: BTreeMap<String, Record> = BTreeMap::new();
         let mut awaited = String::new();
-        let silence = loop {
-            let present = match place.workers() {
+        let (board, silence) = loop {
+            // The board comes first, because a report is there before the notes on its findings.
+            let (board, present) = match Board::of(&place).and_then(|board| Ok((board, place.workers()?))) {
                 Err(error) if !error.is_lasting && begun.elapsed() < wait => {
                     observer.hunt_noted(&format!("warning: {error}; trying again"));
                     continue;
                 }
-                present => present.map_err(failed)?,
+                read => read.map_err(failed)?,
             };
             // A report is read again only if its worker may have gone on, and none is read while waiting is certain.
             let has_ended =
@@ -65,7 +66,7 @@ impl Gathered {
                 (_, 1..) => Some(format!("{} to begin", counted(missing, "shard"))),
                 _ => records.is_empty().then(|| "the first worker".to_owned()),
             };
-            let Some(now) = now else { break present.iter().map(|it| it.age).min() };
+            let Some(now) = now else { break (board, present.iter().map(|it| it.age).min()) };
             if now != awaited {
                 observer.hunt_noted(&format!("waiting for {now}"));
                 awaited = now;
@@ -81,11 +82,12 @@ impl Gathered {
             ))
             .into());
         };
-        if let Some(silence) = silence.filter(|it| *it > STALE) {
-            first
-                .report
-                .warnings
-                .push(format!("the last worker in {place} ended {} ago", seconds(silence.as_secs_f64())));
+        first.report.workers.iter_mut().for_each(|it| it.found_by_others.extend(signatures(&board)));
+        if let Some(hours) = silence.filter(|it| *it > STALE).map(|it| it.as_secs() / 3600) {
+            let reason = format!(
+                "no worker has written to {place} for {hours} hours, so its runs may be of older programs"
+            );
+            first.report.evidence.of_parts.push(Doubt::untested(reason));
         }
         Ok(Gathered { place, records })
     }

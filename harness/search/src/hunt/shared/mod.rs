@@ -1,9 +1,10 @@
 //! One hunt on many machines, whose workers meet in a place of `squall-share`.
 //!
 //! Each worker is an ordinary hunt with seeds of its own. `peers` sends what it finds, and spares it what another has done.
-//! `gather` reads a place for `--merge` and `--from`, and `sum` has the rules by which the reports of workers add up.
+//! `gather` reads a place for `--merge` and `--from`, and `parts` and `sum` have the rules by which the reports of workers add up.
 
 pub(super) mod gather;
+pub(super) mod parts;
 mod peers;
 pub(super) mod sum;
 
@@ -12,7 +13,7 @@ use squall_campaign::Refused;
 use squall_share::Topic;
 
 use super::groups::Example;
-pub(super) use peers::{Peers, first_seed};
+pub(super) use peers::{Duties, Peers, first_seed};
 
 /// What a worker sends as its report.
 #[derive(Serialize, Deserialize)]

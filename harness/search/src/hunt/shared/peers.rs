@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use squall_campaign::{Refused, home};
 use squall_reports::hunt::{self, Finding, HuntReport};
-use squall_reports::text::seconds;
 use squall_share::{Board, Kind, LEASE, Place, Topic, Worker};
 
 use super::{Sent, Work, failed};
 use crate::hunt::cause::cause_of;
-use crate::hunt::causes::{Causes, FaultKinds};
+use crate::hunt::causes::{Causes, FaultKinds, suffix, symptom_of};
 use crate::hunt::groups::{Example, Groups};
+use crate::hunt::known::Known;
 use crate::hunt::mishaps;
 use crate::hunt::recipe::Recipe;
 use crate::hunt::record::{Record, now};
@@ -39,6 +39,14 @@ fn random() -> u64 {
     RandomState::new().hash_one(0)
 }
 
+/// The signatures of the findings on a board.
+pub(super) fn signatures(board: &Board) -> impl Iterator<Item = String> {
+    board
+        .texts(Kind::Seen)
+        .filter_map(|(_, text)| serde_json::from_slice(text).ok())
+        .map(|it: Seen| it.signature)
+}
+
 /// The note on a finding. With the recipe any worker can make the example again.
 #[derive(Serialize, Deserialize)]
 struct Seen {
@@ -55,6 +63,13 @@ struct Explained {
     needed: Option<FaultKinds>,
 }
 
+/// What some worker must do before the hunt can pass.
+pub(in crate::hunt) struct Duties {
+    pub harms: bool,
+    /// The seeds of earlier hunts' findings.
+    pub retries: BTreeSet<u64>,
+}
+
 /// This worker among the others.
 pub(in crate::hunt) struct Peers {
     worker: Arc<Worker>,
@@ -69,33 +84,44 @@ pub(in crate::hunt) struct Peers {
     findings: Cell<usize>,
     /// The recipes of the findings that others have examples of.
     recipes: RefCell<BTreeMap<String, Recipe>>,
-    is_in_trouble: Cell<bool>,
+    /// The faults that those were shown to need.
+    needs: RefCell<BTreeMap<String, FaultKinds>>,
+    /// Since when the place is out of reach.
+    troubled: Cell<Option<Instant>>,
 }
 
 impl Peers {
-    /// Joins the workers at `path`, with the id that `record` had if it is resumed. `hunt` is a digest of what is hunted.
-    pub fn join(path: &Path, hunt: String, record: &mut Record) -> anyhow::Result<Peers> {
+    /// Joins the workers at `path`. `hunt` is a digest of what is hunted.
+    pub fn join(path: &Path, hunt: String, duties: Duties, record: &mut Record) -> anyhow::Result<Peers> {
         let place = Place::at(&home::expand(path)).map_err(failed)?;
         let report = &mut record.report;
         let silence = place.workers().map_err(failed)?.iter().map(|it| it.age).min();
         if let Some(silence) = silence.filter(|it| *it > STALE && report.workers.is_empty()) {
             return Err(Refused(format!(
-                "{place} has a hunt whose last worker ended {} ago; name a new place, and continue with `--from {place}`",
-                seconds(silence.as_secs_f64())
+                "{place} has a hunt whose last worker ended {} hours ago; name a new place, and continue with `--from {place}`",
+                silence.as_secs() / 3600
             ))
             .into());
         }
-        let earlier = report.workers.pop().unwrap_or_else(|| hunt::Worker {
-            id: Worker::new_id(),
+        // A resumed worker gets a new id, because two copies of its store may be resumed.
+        let mut row = report.workers.pop().unwrap_or_default();
+        row.resumes.extend((!row.id.is_empty()).then(|| (row.id.clone(), report.runs())));
+        let (id, topic) = (Worker::new_id(), Topic::of(&hunt));
+        report.workers = vec![hunt::Worker {
+            id: id.clone(),
+            hunt,
+            shard: report.shard.clone(),
             started: now(),
-            ..hunt::Worker::default()
-        });
-        let (id, topic, shard) = (earlier.id.clone(), Topic::of(&hunt), report.shard.clone());
-        report.workers = vec![hunt::Worker { hunt, shard, state: hunt::WorkerState::Running, ..earlier }];
+            state: hunt::WorkerState::Running,
+            runs: report.runs(),
+            tried_harms: duties.harms.then_some(false),
+            unretried: row.unretried.or(Some(duties.retries).filter(|it| !it.is_empty())),
+            ..row
+        }];
         let worker = Worker::join(place.clone(), id, &topic, &serialized(record)).map_err(failed)?;
-        let (looked_up, noted, sent_runs, findings, recipes, is_in_trouble) = Default::default();
+        let (looked_up, noted, sent_runs, findings, recipes, needs, troubled) = Default::default();
         let (worker, joined) = (Arc::new(worker), Instant::now());
-        Ok(Peers { worker, place, joined, looked_up, noted, sent_runs, findings, recipes, is_in_trouble })
+        Ok(Peers { worker, place, joined, looked_up, noted, sent_runs, findings, recipes, needs, troubled })
     }
 
     async fn blocking<T: Default + Send + 'static>(
@@ -136,15 +162,19 @@ impl Peers {
         let explained = new(Kind::Done).into_iter().filter_map(|text| serde_json::from_slice(text).ok());
         let needs = Vec::from_iter(explained.filter_map(|it: Explained| Some((it.signature, it.needed?))));
         needs.iter().for_each(|(signature, needed)| causes.record_needed_faults(signature, needed.clone()));
+        self.needs.borrow_mut().extend(needs.clone());
         needs
     }
 
-    /// The signatures and recipes of the findings that others have examples of.
-    pub fn foreign_where(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<(String, Recipe)> {
-        let recipes = self.recipes.borrow();
+    /// The signatures and recipes of the findings that others have examples of, and that are not `known`.
+    pub fn foreign(&self, known: &Known) -> Vec<(String, Recipe)> {
+        let (recipes, needs) = (self.recipes.borrow(), self.needs.borrow());
+        let with_cause = |signature: &String| {
+            needs.get(signature).map(|it| format!("{}{}", symptom_of(signature), suffix(it)))
+        };
         recipes
             .iter()
-            .filter(|it| is_wanted(it.0))
+            .filter(|(it, _)| !known.has(it) && !with_cause(it).is_some_and(|it| known.has(&it)))
             .map(|(signature, recipe)| (signature.clone(), recipe.clone()))
             .collect()
     }
@@ -155,7 +185,7 @@ impl Peers {
         let mut notes = Vec::new();
         let mut is_urgent = !report.running;
         let board = self.worker.board();
-        for (topic, run, finding) in examples(report).filter(|it| board.age(Kind::Seen, &it.0).is_none()) {
+        for (topic, run, finding) in examples(report) {
             if self.sent_runs.borrow_mut().insert(run.clone()) {
                 self.worker.send_run(run, dir.join(run));
                 is_urgent = true;
@@ -165,7 +195,9 @@ impl Peers {
                     (state.examples.get(signature)?.clone(), state.causes.about(signature));
                 serde_json::to_vec(&Seen { signature: signature.clone(), recipe, causes }).ok()
             });
-            if self.noted.borrow_mut().insert((Kind::Seen, topic.clone())) {
+            if board.age(Kind::Seen, &topic).is_none()
+                && self.noted.borrow_mut().insert((Kind::Seen, topic.clone()))
+            {
                 notes.push((topic, seen.unwrap_or_default()));
             }
         }
@@ -224,20 +256,25 @@ impl Peers {
     /// What the user should know about the place since the last call.
     pub fn news(&self) -> Vec<String> {
         let trouble = self.worker.trouble();
-        let change =
-            (self.is_in_trouble.replace(trouble.is_some()) != trouble.is_some()).then(|| match trouble {
-                Some(error) => format!("warning: {error}; the hunt goes on, and keeps trying"),
-                None => format!("{} can be reached again", self.place),
-            });
+        let since = trouble.as_ref().map(|_| self.troubled.get().unwrap_or_else(Instant::now));
+        let change = (self.troubled.replace(since).is_some() != since.is_some()).then(|| match trouble {
+            Some(error) => format!("warning: {error}; the hunt goes on, and keeps trying"),
+            None => format!("{} can be reached again", self.place),
+        });
         change
             .into_iter()
             .chain(self.worker.take_unsent_runs().iter().map(|it| format!("warning: {it}")))
             .collect()
     }
 
+    /// Whether the place has been out of reach for so long that the others take this worker for lost.
+    pub fn is_cut_off(&self) -> bool {
+        self.troubled.get().is_some_and(|since| since.elapsed() > LEASE)
+    }
+
     /// Waits until everything has arrived. An interrupted worker may be about to be killed, and waits less.
     pub async fn leave(&self, is_interrupted: bool) -> Result<(), squall_share::Error> {
-        let patience = if is_interrupted { LEASE / 12 } else { LEASE };
+        let patience = if is_interrupted || self.is_cut_off() { LEASE / 12 } else { LEASE };
         self.blocking(move |worker| worker.flush(patience).err()).await.map_or(Ok(()), Err)
     }
 }

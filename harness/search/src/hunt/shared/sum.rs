@@ -6,6 +6,8 @@ use squall_campaign::campaign::Shard;
 use squall_reports::hunt::{Doubt, HuntReport, Worker, WorkerState};
 use squall_reports::text::counted;
 
+use crate::hunt::causes::symptom_of;
+
 /// The number of workers or shards that a warning names.
 const NAMED: usize = 10;
 
@@ -53,8 +55,24 @@ pub(in crate::hunt) fn doubts(report: &HuntReport) -> Vec<Doubt> {
         [WorkerState::Running, WorkerState::Ended, WorkerState::Lost].map(|it| report.workers_that_are(it));
     let absent = lost + missing_shards(report.workers.iter()).len() as u64;
     let harms = BTreeSet::from_iter(report.workers.iter().filter_map(|it| it.tried_harms));
-    let lacks_harms = harms == BTreeSet::from([false]) && report.new_findings().next().is_none();
+    let may_pass = running == 0 && report.new_findings().next().is_none();
+    let unretried = report
+        .workers
+        .iter()
+        .filter_map(|it| it.unretried.clone())
+        .reduce(|a, b| &a & &b)
+        .unwrap_or_default();
+    let seen =
+        report.findings.iter().filter(|it| it.runs > 0).flat_map(|it| it.also.iter().chain([&it.signature]));
+    let seen = BTreeSet::from_iter(seen.map(|it| symptom_of(it)));
+    let unreported =
+        report.workers.iter().flat_map(|it| &it.found_by_others).find(|it| !seen.contains(symptom_of(it)));
     let reasons = [
+        unreported.map(|it| format!("a worker whose report is not among these has found {it}; merge the place, or that worker's store")),
+        (may_pass && !unretried.is_empty()).then(|| {
+            let findings = counted(unretried.len() as u64, "finding");
+            format!("no worker has retried {findings} of earlier hunts; start one without `--shard`, and merge again")
+        }),
         (running > 0).then(|| {
             format!("{} still running; merge again later, or with `--wait`", counted(running, "worker"))
         }),
@@ -64,7 +82,7 @@ pub(in crate::hunt) fn doubts(report: &HuntReport) -> Vec<Doubt> {
                 counted(ended + absent, "worker")
             )
         }),
-        (running == 0 && lacks_harms).then(|| {
+        (may_pass && harms == BTreeSet::from([false])).then(|| {
             "no worker has tried whether the test can fail; start another one, and merge again".to_owned()
         }),
         (BTreeSet::from_iter(report.workers.iter().map(|it| &it.hunt)).len() > 1).then(|| {

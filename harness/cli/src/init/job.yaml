@@ -22,7 +22,7 @@ items:
       backoffLimitPerIndex: 3
       podFailurePolicy:
         rules:
-          - &evicted {action: Ignore, onPodConditions: [{type: DisruptionTarget}]}
+          - &evicted {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
           - {action: FailIndex, onExitCodes: &final {operator: In, values: [1, 2, 254]}}
       template:
         spec:

@@ -1,4 +1,5 @@
-# A campaign in parts: each pod of the Indexed Job runs its own, and all write into one store.
+# A campaign on the provider `local` in parts: each pod of the Indexed Job runs its own, and all write into one store.
+# A simulated hunt needs none of these privileges; `squall init --job kubernetes` writes its Jobs.
 # Build an image with the static binary as /usr/local/bin/squall, and a ConfigMap from your campaign:
 #   kubectl create configmap squall-campaign --from-file=nightly.yaml
 # Nodes live in user namespaces inside of the pod. What a cluster's policy does not allow, `squall doctor` names in
@@ -23,7 +24,8 @@ spec:
   # Contention fakes elections: one pod a machine, see the anti-affinity below.
   parallelism: 4
   # A verdict is no reason to try again, and a part that was cut short is gone on with by --resume.
-  backoffLimit: 0
+  # The limit is for each part, so that one that fails does not end the others.
+  backoffLimitPerIndex: 0
   template:
     metadata:
       labels: {app: squall-nightly}

@@ -3,6 +3,7 @@
 import re
 import time
 from collections import defaultdict
+from collections.abc import Callable
 from pathlib import Path
 
 import project
@@ -11,6 +12,7 @@ from lab import AS_USER, Json, Lab, check, say, wait_for
 
 WORKERS = 8
 SECONDS = 180
+LATE_SECONDS = 90
 OUTAGE_SECONDS = 8
 MOST_REPEATED = 0.05
 PLACE = f"s3://{s3.BUCKET}/night"
@@ -49,11 +51,13 @@ class Worker:
         ) / 60
 
 
-def first_to_explain(workers: list[Worker]) -> Worker | None:
+def first_with(
+    lines: Callable[[Worker], list[str]], workers: list[Worker]
+) -> Worker | None:
     for worker in workers:
         code = worker.process.poll()
         check(code is None, f"{worker.name} has ended with {code}; see {worker.log}")
-    return next((worker for worker in workers if worker.explaining()), None)
+    return next((worker for worker in workers if lines(worker)), None)
 
 
 def check_merge(merged: Json, workers: list[Worker], interrupted: str) -> None:
@@ -73,7 +77,7 @@ def check_merge(merged: Json, workers: list[Worker], interrupted: str) -> None:
     share = f"{repeated:.1f} of {total:.0f} processor seconds ({repeated / total:.1%}) were repeats"
     check(repeated < MOST_REPEATED * total, share)
     say(
-        f"{len(merged['findings'])} findings in {merged['seeds']} runs, each explained once; {share}"
+        f"{len(merged['findings'])} findings in {project.runs(merged)} runs, each explained once; {share}"
     )
 
 
@@ -135,16 +139,7 @@ def test(lab: Lab) -> None:
     folder = project.create(lab, "planted", *project.WORKLOAD_OF_BUG)
     workers = [Worker(lab, minio, folder, n, SECONDS) for n in range(1, WORKERS)]
 
-    explainer = wait_for(
-        "a worker to explain", lambda: first_to_explain(workers), SECONDS
-    )
-    time.sleep(1)
-    explainer.process.kill()
-    interrupted = explainer.explaining()[-1]
-    say(f"killed {explainer.name} while it explained {interrupted}")
-    left = SECONDS - (time.time() - workers[0].started)
-    workers.append(Worker(lab, minio, folder, WORKERS, max(left, SECONDS / 3)))
-
+    wait_for("a finding", lambda: first_with(Worker.findings, workers), SECONDS)
     minio.kill()
     time.sleep(OUTAGE_SECONDS)
     wait_for(
@@ -152,12 +147,21 @@ def test(lab: Lab) -> None:
         lambda: any(r.status is None for w in workers for r in w.meter.requests),
     )
     minio.start()
-    say("added a worker, and the server is back after an outage")
+    say("the server is back after an outage")
 
-    idle = [worker for worker in workers[:-1] if not worker.explaining()]
+    explainer = wait_for(
+        "a worker to explain", lambda: first_with(Worker.explaining, workers), SECONDS
+    )
+    time.sleep(1)
+    explainer.process.kill()
+    interrupted = explainer.explaining()[-1]
+    say(f"killed {explainer.name} while it explained {interrupted}")
+    idle = [worker for worker in workers if not worker.explaining()]
     searcher = max(idle, key=lambda worker: len(worker.findings()))
     searcher.process.kill()
     say(f"killed {searcher.name}, which had found {searcher.findings()}")
+    # The late worker outlasts the claim of the killed one, however late that began.
+    workers.append(Worker(lab, minio, folder, WORKERS, LATE_SECONDS))
 
     code, early = project.merge(lab, folder, PLACE, env=minio.env)
     states = project.states(early)

@@ -58,6 +58,10 @@ def merge(
     }
 
 
+def runs(merged: Json) -> int:
+    return sum(merged[count] for count in ("passed", "failed", "unknown", "broke"))
+
+
 def states(merged: Json) -> list[str]:
     return sorted(worker["state"] for worker in merged["workers"])
 
@@ -68,5 +72,7 @@ def check_explained_once(merged: Json) -> None:
         signature = finding["signature"]
         by = [w["id"] for w in merged["workers"] if signature in w["explained"]]
         check(len(by) == 1, f"{signature} was explained by {by}, not by one worker")
-        for field in ("story", "smallest", "verification"):
+        for field in ("story", "smallest"):
             check(finding.get(field), f"{signature} has no `{field}` in the merge")
+        result = (finding.get("verification") or {}).get("result")
+        check(result == "identical", f"the merge's run of {signature} is {result}")

@@ -145,8 +145,8 @@ def each_sound_hunt_passes_in_its_own_place(lab: Lab, slurm: Slurm) -> None:
         check(states == ["ended"] * WORKERS, f"{hunt.place} has the workers {states}")
         runs = [worker["runs"] for worker in merged["workers"]]
         check(
-            all(runs) and sum(runs) == merged["seeds"],
-            f"{runs} are not {merged['seeds']} runs",
+            all(runs) and sum(runs) == project.runs(merged),
+            f"{runs} are not {project.runs(merged)} runs",
         )
         say(f"a sound hunt passed with {runs} runs")
 

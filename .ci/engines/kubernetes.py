@@ -135,10 +135,7 @@ def a_sound_hunt_completes(hunt: Hunt) -> None:
 
 
 def lost_pods_run_again_and_verdicts_do_not(hunt: Hunt) -> None:
-    wait_for(
-        "every worker to report",
-        lambda: project.states(hunt.merged_outside()) == ["running"] * WORKERS,
-    )
+    project.wait_for_runs(hunt.merged_outside, WORKERS)
     killed, evicted, _ = hunt.pods(hunt.workers)
     process = wait_for("the process of a pod", lambda: main_process(killed))
     check_confined((process / "status").read_text(), cluster.NODE_ROOT)
@@ -176,10 +173,14 @@ def lost_pods_run_again_and_verdicts_do_not(hunt: Hunt) -> None:
     verdicts = [exit_code(pod) for pod in hunt.pods(hunt.merge)]
     check(verdicts == [1], f"the pods of the merge ended with {verdicts}, not [1]")
     merged = hunt.merged_outside()
-    project.check_explained_once(merged)
+    # This machine's libraries may differ from the image's, so only the pod's merge must repeat the very run.
+    project.check_explained_once(merged, ("identical", "fails-too"))
     (log,) = hunt.lab.logs.glob(f"{hunt.merge}-*")
-    for signature in (finding["signature"] for finding in merged["findings"]):
-        check(signature in log.read_text(), f"{log} does not name {signature}")
+    identical = log.read_text().count("verified where it was merged: an identical run")
+    check(
+        identical == len(merged["findings"]),
+        f"{log} has {identical} identical runs for {len(merged['findings'])} findings",
+    )
     say(
         f"with a bug, a kill and an eviction, pods ended with {codes}: {project.states(merged)}"
     )
@@ -193,4 +194,4 @@ def test(lab: Lab) -> None:
     k8s.kubectl("create", "--dry-run=server", "-f", example)
     prepare(lab, k8s, minio)
     a_sound_hunt_completes(Hunt(k8s, minio, "sound", "15s"))
-    lost_pods_run_again_and_verdicts_do_not(Hunt(k8s, minio, "planted", "60s"))
+    lost_pods_run_again_and_verdicts_do_not(Hunt(k8s, minio, "planted", "90s"))

@@ -1,9 +1,11 @@
 """A user's project, the job that `squall init` writes for it, and the report of its hunt."""
 
 import json
+import time
+from collections.abc import Callable
 from pathlib import Path
 
-from lab import AS_USER, USER, Json, Lab, Word, check, run, write_json
+from lab import AS_USER, USER, Json, Lab, Word, check, run, wait_for, write_json
 
 BUG = "ack-before-commit"
 WORKLOAD_OF_BUG = {BUG: "register", "watch-skips": "watch"}
@@ -66,7 +68,21 @@ def states(merged: Json) -> list[str]:
     return sorted(worker["state"] for worker in merged["workers"])
 
 
-def check_explained_once(merged: Json) -> None:
+def wait_for_runs(merged: Callable[[], Json], workers: int) -> None:
+    """Waits until each worker has reported a run, and still runs."""
+
+    def busy() -> bool:
+        time.sleep(3)
+        return workers == sum(
+            w["state"] == "running" and w["runs"] > 0 for w in merged()["workers"]
+        )
+
+    wait_for(f"a merge that shows {workers} workers at work", busy)
+
+
+def check_explained_once(
+    merged: Json, verified: tuple[str, ...] = ("identical",)
+) -> None:
     check(merged["findings"], "the merge has no finding, although a bug is planted")
     for finding in merged["findings"]:
         signature = finding["signature"]
@@ -75,4 +91,4 @@ def check_explained_once(merged: Json) -> None:
         for field in ("story", "smallest"):
             check(finding.get(field), f"{signature} has no `{field}` in the merge")
         result = (finding.get("verification") or {}).get("result")
-        check(result == "identical", f"the merge's run of {signature} is {result}")
+        check(result in verified, f"the merge's run of {signature} is {result}")

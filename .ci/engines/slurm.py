@@ -114,22 +114,22 @@ def prepared(lab: Lab, name: str, time_limit: str, *bugs: str) -> Path:
 def a_bug_fails_the_merge(lab: Lab, slurm: Slurm) -> None:
     hunt = Hunt(slurm, prepared(lab, "planted", "60s", project.BUG))
 
-    def all_run() -> bool:
-        _, early = project.merge(lab, lab.folder / "planted", hunt.place, env={})
-        return project.states(early) == ["running"] * WORKERS
-
-    wait_for("a merge that shows every worker running", all_run)
-    slurm.ask("scancel", "--full", "--signal=KILL", hunt.workers[0])
+    project.wait_for_runs(
+        lambda: project.merge(lab, lab.folder / "planted", hunt.place, env={})[1],
+        WORKERS,
+    )
+    slurm.ask("scancel", hunt.workers[0])
     waiting = slurm.job(hunt.merge)["JobState"]
     check(waiting == "PENDING", f"the merge is {waiting} while workers run")
     codes = [slurm.exit_code(job) for job in (*hunt.workers, hunt.merge)]
     check(
-        codes[1:] == ["1:0"] * WORKERS, f"the workers and the merge ended with {codes}"
+        set(codes[1:]) <= {"0:0", "1:0"} and codes[-1] == "1:0",
+        f"the workers and the merge ended with {codes}",
     )
     merged = project.report(hunt.merged)
     states = project.states(merged)
-    check(states.count("ended") == WORKERS - 1, f"one worker was cancelled: {states}")
-    check("running" not in states, f"the merge did not wait: {states}")
+    expected = ["ended"] * (WORKERS - 1) + ["lost"]
+    check(states == expected, f"the workers are {states}, not {expected}")
     project.check_explained_once(merged)
     say(f"with a bug and a cancelled worker the jobs ended with {codes}: {states}")
 

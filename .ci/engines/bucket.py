@@ -185,7 +185,7 @@ def test(lab: Lab) -> None:
     print_objects(minio.sizes())
 
     check(
-        code == 1 and set(codes) <= {0, 1},
+        code == 1 and set(codes) <= {1, 2},
         f"the merge ended with {code}, and the workers with {codes}",
     )
     check_merge(merged, workers, interrupted)

@@ -123,7 +123,7 @@ def a_bug_fails_the_merge(lab: Lab, slurm: Slurm) -> None:
     check(waiting == "PENDING", f"the merge is {waiting} while workers run")
     codes = [slurm.exit_code(job) for job in (*hunt.workers, hunt.merge)]
     check(
-        set(codes[1:]) <= {"0:0", "1:0"} and codes[-1] == "1:0",
+        set(codes[1:]) <= {"1:0", "2:0"} and codes[-1] == "1:0",
         f"the workers and the merge ended with {codes}",
     )
     merged = project.report(hunt.merged)

@@ -1,8 +1,9 @@
 """One hunt of eight workers in a real S3 bucket, while workers die and the server fails. It also prints what they ask of it."""
 
+import json
 import re
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from pathlib import Path
 
@@ -87,15 +88,13 @@ def check_seeds_differ(folder: Path) -> None:
         len(lists) == WORKERS,
         f"{folder} has {len(lists)} lists of seeds, not {WORKERS}",
     )
-    seeds = [
-        seed
-        for path in lists
-        for seed in set(re.findall(r'^\{"seed":(\d+)', path.read_text(), re.MULTILINE))
-    ]
-    check(
-        seeds and len(seeds) == len(set(seeds)),
-        f"workers share seeds, or ran none: {sorted(seeds)}",
+    runs = (
+        json.loads(line) for path in lists for line in path.read_text().splitlines()
     )
+    # A worker retries the seed of another's finding before it explains that.
+    seeds = Counter(run["seed"] for run in runs if run["strategy"] != "retry")
+    twice = [seed for seed, count in seeds.items() if count > 1]
+    check(seeds and not twice, f"of {len(seeds)} seeds, these ran twice: {twice}")
 
 
 def check_own_files(workers: list[Worker]) -> None:
@@ -114,8 +113,12 @@ def print_requests(title: str, requests: list[s3.Request], divisor: float) -> No
         "| --- " * 4 + "|",
         sep="\n",
     )
-    for kind in sorted({request.kind for request in requests}):
-        own = [request for request in requests if request.kind == kind]
+    kinds = defaultdict(list)
+    # Attempts during the outage say nothing about the load of a server that works.
+    for request in (request for request in requests if request.status):
+        part = re.search(r"night(?:/|%2F)(\w*)", request.path)
+        kinds[f"{request.kind} {part[1] if part else ''}"].append(request)
+    for kind, own in sorted(kinds.items()):
         sent, received = sum(r.sent for r in own), sum(r.received for r in own)
         print(
             f"| {kind} | {len(own) / divisor:.1f} | {sent / divisor:,.0f} | {received / divisor:,.0f} |"

@@ -38,6 +38,10 @@ examples *args:
 workflows *args:
     .ci/workflows "$@"
 
+# Hunts in containers, with a bucket, on Slurm or on Kubernetes, as root: TEST BINARY
+engines *args:
+    python3 .ci/engines "$@"
+
 # The fuzz targets: [SECONDS [TARGET…]]
 fuzz *args:
     .ci/fuzz "$@"

@@ -70,10 +70,11 @@ jobs:
           - simulation disk formats reporters
           - packages
           - workflows
+          - engines
           - arm
     env:
       # These parts build images with buildah, start sshd, or make machines for jobs.
-      AS_ROOT: ${{ startsWith(matrix.tests, 'clusters') || matrix.tests == 'packages' || matrix.tests == 'workflows' }}
+      AS_ROOT: ${{ startsWith(matrix.tests, 'clusters') || matrix.tests == 'packages' || matrix.tests == 'workflows' || matrix.tests == 'engines' }}
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0

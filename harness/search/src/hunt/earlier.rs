@@ -134,10 +134,13 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
     let (report, parts) = (&mut into.report, parts::each_worker_once(parts));
     report.progress = summed_progress(&parts);
     let (mut findings, mut of_workers, mut copies) = (Vec::new(), Vec::new(), BTreeMap::new());
+    // The recipes of the parts' examples, and then of the copied ones.
+    let (mut recipes, mut copied) = (BTreeMap::new(), BTreeMap::new());
     for part in parts {
         report.merged.push(name(&part));
         add_evidence(report, &part);
         let Record { dir, report: other, state, .. } = part;
+        recipes.extend(state.examples.iter().map(|(name, it)| ((dir.clone(), name.clone()), it.clone())));
         absorb(&mut into.state, state);
         add_totals(report, &other);
         let is_worker = other.worker().is_some();
@@ -160,11 +163,13 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
     // Each finding of an unknown cause is compared with the known causes, before it joins others and loses their faults.
     findings.sort_by_key(|(_, finding)| needed(finding).is_none());
     for (dir, mut finding) in findings {
+        let recipe = recipes.remove(&(dir.clone(), finding.signature.clone()));
         let place = same_among(&mut finding, &mut report.findings);
         let own = place.map(|place| report.findings.remove(place));
         let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
         if is_better {
             finding.run = copy_run(&dir, finding.run.as_deref(), &into.dir, &mut copies)?;
+            copied.extend(finding.run.clone().zip(recipe));
             let file = finding.smallest.as_deref().and_then(|path| path.rsplit('/').next());
             finding.smallest = finding.run.as_ref().zip(file).map(|(run, file)| format!("{run}/{file}"));
             if finding.run.is_none() {
@@ -177,6 +182,12 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             Some(own) => combined(own, finding),
         });
     }
+    // A later hunt must retry the run that was explained, and that a line of `--known` was written for.
+    let kept = report
+        .findings
+        .iter()
+        .filter_map(|it| Some((it.signature.clone(), copied.get(it.run.as_ref()?)?.clone())));
+    into.state.examples.extend(kept);
     report.findings.sort_by(|a, b| {
         (b.runs > 0).cmp(&(a.runs > 0)).then(a.first_after_seconds.total_cmp(&b.first_after_seconds))
     });

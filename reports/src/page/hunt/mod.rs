@@ -214,7 +214,7 @@ fn details(report: &HuntReport, finding: &Finding, number: u32, folder: &str) ->
         dl.meta {
             div { dt { "confirmed by" } dd { (confirmation) } }
             div { dt { "first seen" } dd { (inert(&finding.first_seen)) } }
-            div { dt { "seed" } dd { (finding.first_seed) } }
+            div { dt { "first seed" } dd { (finding.first_seed) } }
             @if !finding.common_faults.is_empty() {
                 div { dt { "faults in all its runs" } dd { (list(finding.common_faults.iter().cloned().collect())) } }
             }

@@ -102,7 +102,17 @@ impl Gathered {
         let batches = Vec::from_iter(chosen.map(|it| it.0));
         let read =
             batches.chunks(READERS).map(|batch| read_all(&place, batch)).collect::<Result<Vec<_>, _>>()?;
-        Ok(read.into_iter().flatten().collect())
+        let mut records = Vec::from_iter(read.into_iter().flatten());
+        // Of several examples of a finding, the one that was explained is retried.
+        let explained = |record: &Record| {
+            Vec::from_iter(record.report.workers.iter().flat_map(|it| it.explained.clone()))
+        };
+        let all = BTreeSet::from_iter(records.iter().flat_map(explained));
+        for record in &mut records {
+            let own = explained(record);
+            record.state.examples.retain(|signature, _| own.contains(signature) || !all.contains(signature));
+        }
+        Ok(records)
     }
 
     /// Unpacks each worker's examples into a folder of its own below `scratch`.

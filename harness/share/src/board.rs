@@ -110,11 +110,6 @@ impl Board {
         self.texts.iter().filter(move |it| it.0.0 == kind).map(|((_, topic), text)| (topic, &**text))
     }
 
-    /// A worker for each topic that has a text of this kind.
-    pub fn authors(&self, kind: Kind) -> impl Iterator<Item = &str> {
-        self.texts(kind).filter_map(move |(topic, _)| self.notes(kind, topic).next()).map(|it| &*it.worker)
-    }
-
     /// The age of the newest note of this kind, if there is one.
     pub fn age(&self, kind: Kind, topic: &Topic) -> Option<Duration> {
         self.notes(kind, topic).map(|it| it.age).min()

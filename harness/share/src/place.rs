@@ -1,5 +1,6 @@
 //! The folder or bucket in which workers meet.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -116,6 +117,12 @@ impl Place {
         let mut all = Vec::from_iter(all.map(|it| Present { id: it.name, age: it.age }));
         all.sort_by(|a, b| a.id.cmp(&b.id));
         Ok(all)
+    }
+
+    /// The ids of the workers that have sent an example run.
+    pub fn workers_with_runs(&self) -> Result<BTreeSet<String>, Error> {
+        let runs = patiently(|| self.files.list(RUNS))?;
+        Ok(runs.iter().filter_map(|it| Some(it.name.split_once('.')?.0.to_owned())).collect())
     }
 
     /// The latest report of a worker.

@@ -57,7 +57,7 @@ fn a_claim_ends_when_it_is_released_or_its_worker_is_silent() {
 fn what_is_sent_during_an_outage_arrives_after_it() {
     let dir = tempfile::tempdir().unwrap();
     let [place, away, run, copy] = ["place", "away", "run", "copy"].map(|name| dir.path().join(name));
-    fs::create_dir_all(run.join("nodes")).unwrap();
+    fs::create_dir_all(run.join("nodes/empty")).unwrap();
     fs::write(run.join("nodes/log"), "text").unwrap();
     std::os::unix::fs::symlink(run.join("nodes/log"), run.join("link")).unwrap();
     let worker = join(&place, 1);
@@ -82,7 +82,7 @@ fn what_is_sent_during_an_outage_arrives_after_it() {
             && !place.fetch_run(&id(1), "removed", &copy).unwrap()
     );
     assert_eq!(fs::read_to_string(copy.join("nodes/log")).unwrap(), "text");
-    assert!(!copy.join("link").exists());
+    assert!(!copy.join("link").exists() && copy.join("nodes/empty").is_dir());
 }
 
 #[test]

@@ -212,7 +212,9 @@ fn print_findings(summary: &HuntSummary, status: &str) {
             note(&format!("absent {seen}; an earlier hunt saw it"));
         }
     }
-    let pending = report.new_findings().filter(|finding| finding.shrinking == Shrinking::Pending).count();
+    // A crash state has nothing to shrink.
+    let shrinkable = report.new_findings().filter(|it| it.check != squall_checkers::run::CrashStates::NAME);
+    let pending = shrinkable.filter(|finding| finding.shrinking == Shrinking::Pending).count();
     match (report.merged.is_empty(), report.workers.is_empty()) {
         (true, false) => {
             note("this is one worker's part; `squall hunt --merge PLACE` gives the result of all")

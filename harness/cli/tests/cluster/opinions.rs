@@ -296,6 +296,13 @@ fn blindness_reaches_the_merge_of_workers() {
     project.hunt(0, "--seeds 2 --share place --no-harms --store a");
     project.hunt(2, "--seeds 2 --share place --store b");
     project.shows(&project.squall(2, "hunt --merge place"), "noticed none of the harms");
+    // What a resumed worker's test noticed before says nothing about today's.
+    let (workload, sharp) = (project.read("workload.py"), "--seeds 2 --store c");
+    project.write("workload.py", &workload.replace("sys.argv[1]", "'both'"));
+    project.hunt(0, &format!("{sharp} --share yesterday"));
+    project.write("workload.py", &workload);
+    project.hunt(2, &format!("{sharp} --share place --resume"));
+    project.squall(2, "hunt --merge place");
 }
 
 fn blindness_survives_shards_and_resuming() {

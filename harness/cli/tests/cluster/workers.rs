@@ -206,7 +206,13 @@ fn two_causes_of_one_symptom_stay_apart() {
     let merged = project.hunt(1, "--merge pause kill --verify=false", "2 new findings");
     assert!(column(&merged, "findings", "signature").to_string().contains("@needs:pause"), "{}", merged.json);
     // The next hunt retries the example of each.
-    let next = project.hunt(1, "c.yaml --from store --keep-going --seeds 2 --no-shrink --store next", "");
-    let lines = fs::read_to_string(project.0.path().join("next/latest/seeds.jsonl")).expect("a file");
-    assert_eq!(lines.matches(r#""strategy":"retry""#).count(), 2, "{lines}{}", next.stderr);
+    for from in ["store", "pause --from kill"] {
+        let next = project.hunt(
+            1,
+            &format!("c.yaml --from {from} --keep-going --seeds 2 --no-shrink --store next"),
+            "",
+        );
+        let lines = fs::read_to_string(project.0.path().join("next/latest/seeds.jsonl")).expect("a file");
+        assert_eq!(lines.matches(r#""strategy":"retry""#).count(), 2, "{from}: {lines}{}", next.stderr);
+    }
 }

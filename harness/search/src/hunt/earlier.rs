@@ -46,8 +46,10 @@ impl Inheritance {
         let mut ages = BTreeMap::new();
         let workers =
             sources.places.iter().map(|place| Gathered::some(place)).collect::<Result<Vec<_>, _>>()?;
+        let mut workers = Vec::from_iter(workers.into_iter().flatten());
+        parts::keep_one_recipe_of_each_cause(&mut workers);
         let stored = sources.hunts.iter().rev().take(INHERITED_MAX).map(|dir| read(dir));
-        for record in workers.into_iter().flatten().map(Ok).chain(stored) {
+        for record in workers.into_iter().map(Ok).chain(stored) {
             let mut record = record?;
             all.count += 1;
             let is_own = |hunted: &String| {
@@ -143,7 +145,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         recipes.extend(state.examples.iter().map(|(name, it)| ((dir.clone(), name.clone()), it.clone())));
         absorb(&mut into.state, state);
         add_totals(report, &other);
-        let is_worker = other.worker().is_some();
+        let is_worker = !other.workers.is_empty();
         report.workers.extend(other.workers);
         let mut take = |run: &Option<String>| copy_run(&dir, run.as_deref(), &into.dir, &mut copies);
         for mut problem in other.problems {

@@ -48,7 +48,7 @@ impl Merged {
         let known = Known::read(options.known.as_deref(), options.update_known)?;
         let Sources { hunts, places } = Sources::to_merge(paths, options.wait.is_some())?;
         let gather = |path: &PathBuf| Gathered::all(path, options.wait.unwrap_or_default(), observer);
-        let (mut parts, places) =
+        let (mut parts, mut places) =
             (earlier::parts(&hunts)?, places.iter().map(gather).collect::<Result<Vec<_>, _>>()?);
         let workers: usize = places.iter().map(|it| it.records.len()).sum();
         let what = if parts.is_empty() { "worker" } else { "hunt" };
@@ -56,11 +56,12 @@ impl Merged {
         let mut record = Record::create(&home::expand(&options.store), None, None)?;
         let scratch = record.dir.join(SCRATCH);
         let fetched = Scratch::create(scratch.clone())?;
-        for place in places {
-            parts.extend(place.with_examples(&scratch)?);
+        for place in &mut places {
+            parts.extend(place.take_with_examples(&scratch)?);
         }
         earlier::merge(&mut record, parts)?;
         drop(fetched);
+        places.iter().for_each(|place| place.complete(&mut record.report));
         record.report.warnings.iter().for_each(|warning| observer.hunt_noted(&format!("warning: {warning}")));
         Groups::of(&mut record.report, known);
         record.save()?;

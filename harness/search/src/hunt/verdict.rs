@@ -20,7 +20,7 @@ const STORED_AS_UNCLEAR: [&str; 2] =
 
 /// Why the hunt has not passed, apart from its findings.
 pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
-    let mut doubts = doubts_about_runs(report, true);
+    let mut doubts = doubts_about_runs(report, false);
     if !report.merged.is_empty() {
         doubts.extend(about_shards(&report.evidence.shards));
         doubts.extend(super::shared::sum::doubts(report));
@@ -51,21 +51,23 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
 
 /// The doubts that remain when the hunt is merged with others.
 pub(super) fn doubts_of_part(report: &HuntReport) -> Vec<Doubt> {
-    doubts_about_runs(report, report.worker().is_none_or(|it| it.state == WorkerState::Ended))
+    doubts_about_runs(report, report.worker().is_some())
 }
 
-/// A worker that is lost or still runs need not have ended, nor have enough verdicts by itself.
-fn doubts_about_runs(report: &HuntReport, must_be_whole: bool) -> Vec<Doubt> {
+/// In a merge, a worker that is lost or still runs need not have ended.
+fn doubts_about_runs(report: &HuntReport, is_merged_worker: bool) -> Vec<Doubt> {
     let Evidence { hung, hung_seconds, unconfirmed, of_parts, latest, .. } = &report.evidence;
     let mut doubts = of_parts.clone();
-    if must_be_whole {
+    if !is_merged_worker || report.workers_that_are(WorkerState::Ended) > 0 {
         if report.running && report.merged.is_empty() {
             doubts.push(Doubt::untested("the hunt has not ended: it is still running, or was killed"));
         }
         doubts.extend(latest.ended_early.clone());
         let all = report.verdicts();
         let since = latest.resumed_after.map(|before| [0, 1, 2].map(|i| all[i].saturating_sub(before[i])));
-        doubts.extend(too_few(all, "").or_else(|| too_few(since?, " since the hunt was resumed")));
+        let too_few = too_few(all, "").or_else(|| too_few(since?, " since the hunt was resumed"));
+        // Other workers can make up for one that has tested too little, but not for one whose runs break.
+        doubts.extend(too_few.filter(|it| it.broken || !is_merged_worker));
     }
     if hung * RUNS_PER_HANG > report.runs() || *hung_seconds > report.seconds / 2.0 {
         doubts.push(Doubt::untested(format!("{} did not end and had to be stopped", counted(*hung, "run"))));

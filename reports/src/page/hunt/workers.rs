@@ -36,6 +36,10 @@ pub struct Worker {
     pub hunt: String,
     /// Whether it has tried if the test can fail; null if it was told not to.
     pub tried_harms: Option<bool>,
+    /// The targets of its passing runs.
+    pub passed_targets: BTreeSet<String>,
+    /// The targets whose test it has tried with harms.
+    pub harmed_targets: BTreeSet<String>,
     /// The processor seconds for each piece of work that only one worker needs to do.
     pub single_work: BTreeMap<String, f64>,
 }

@@ -40,6 +40,10 @@ pub(super) struct Samples {
 }
 
 impl Samples {
+    pub fn targets(&self) -> BTreeSet<String> {
+        self.plans.keys().cloned().collect()
+    }
+
     pub fn add(&mut self, plan: &RunPlan, run: &RunResult, took: Duration) {
         self.quickest = Some(self.quickest.map_or(took, |quickest| quickest.min(took)));
         let known = self.checks.len();

@@ -77,6 +77,9 @@ impl Search<'_> {
         }
         if line.outcome == RunOutcome::Pass {
             self.samples.add(&attempt.pick.plan, &attempt.run, attempt.took);
+            self.own_row()
+                .into_iter()
+                .for_each(|row| row.passed_targets.extend([attempt.run.target.clone()]));
         }
         self.tally.add(line.outcome);
         self.broke_drawn +=

@@ -86,13 +86,13 @@ impl Search<'_> {
         let Some(peers) = &self.shared.peers else { return Ok(()) };
         let usual = self.options.time_limit / 4;
         let longest = usual + 4 * self.shrink_limit() + 2 * LEASE;
-        let mut stands_by = false;
+        let (mut stands_by, targets) = (false, self.samples.targets());
         peers.stagger().await;
         while !self.shared.stop.is_stopped() && !peers.is_cut_off() && search_ended.elapsed() < longest {
             peers.read_board().await;
             self.listen();
             let open = self.unexplained(peers);
-            let awaits_harms = self.awaits_harms && !peers.is_done(Work::Harms);
+            let awaits_harms = self.awaits_harms && !peers.is_done(Work::Harms(&targets));
             if open.is_empty() && !awaits_harms {
                 break;
             }
@@ -105,7 +105,7 @@ impl Search<'_> {
                     self.take_over(signature, recipe).await?;
                     continue;
                 }
-            } else if awaits_harms && !peers.is_claimed(Work::Harms) {
+            } else if awaits_harms && !peers.is_claimed(Work::Harms(&targets)) {
                 self.try_the_test().await?;
             } else if !stands_by {
                 stands_by = self.may_do(Work::Standby).await;
@@ -162,29 +162,33 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the harms unless another worker does.
+    /// Tries the harms unless another worker does so with the same targets.
     pub(super) async fn share_harms(
         &mut self,
         harm: impl AsyncFnOnce(&mut Self) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
+        let targets = self.samples.targets();
+        let work = Work::Harms(&targets);
         if let Some(peers) = &self.shared.peers {
-            // A worker without a passing run has nothing to harm. If known findings failed them all, no other has either.
-            if self.tally.passed == 0 {
+            // A worker without a passing run has nothing to harm. That is enough if known findings fail the runs of all.
+            if targets.is_empty() {
                 let has_verdicts = self.tally.failed > 0;
                 self.own_row().into_iter().for_each(|row| row.tried_harms = Some(has_verdicts));
-                return harm(self).await;
+                return Ok(());
             }
             peers.stagger().await;
         }
-        self.awaits_harms = !self.may_do(Work::Harms).await;
+        self.awaits_harms = !self.may_do(work).await;
         if self.awaits_harms {
             return Ok(());
         }
         let (before, harmed) = (cpu_time(), harm(self).await);
         let is_finished = harmed.is_ok() && !self.shared.stop.is_stopped();
-        self.charge(Work::Harms, cpu_time().saturating_sub(before));
-        self.own_row().into_iter().for_each(|row| row.tried_harms = Some(is_finished));
-        self.end_work(Work::Harms, is_finished);
+        self.charge(work, cpu_time().saturating_sub(before));
+        if let Some(row) = self.own_row().filter(|_| is_finished) {
+            (row.tried_harms, row.harmed_targets) = (Some(true), targets.clone());
+        }
+        self.end_work(work, is_finished);
         harmed
     }
 }

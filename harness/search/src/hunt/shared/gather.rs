@@ -8,7 +8,7 @@ use squall_campaign::Refused;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::hunt::{Doubt, HuntReport, WorkerState};
 use squall_reports::text::counted;
-use squall_share::{Board, Kind, PERIOD, Place, Present};
+use squall_share::{Board, PERIOD, Place, Present};
 
 use super::peers::{STALE, signatures};
 use super::sum::missing_shards;
@@ -18,7 +18,7 @@ use crate::hunt::record::{Record, State};
 
 /// The number of requests at a time.
 const READERS: usize = 16;
-/// `--from` reads so many workers beside those with findings. Each worker of the next hunt does that, and all of them reach
+/// `--from` reads so many workers beside those with examples. Each worker of the next hunt does that, and all of them reach
 /// nearly the same places.
 const INHERITED: usize = 16;
 
@@ -28,6 +28,9 @@ pub(in crate::hunt) struct Gathered {
     place: Place,
     /// Their folders are their ids, until their examples are fetched.
     pub records: Vec<Record>,
+    /// The signatures on its board.
+    found: BTreeSet<String>,
+    silence: Option<Duration>,
 }
 
 impl Gathered {
@@ -75,48 +78,46 @@ impl Gathered {
                 (begun.elapsed() / 10).clamp(PERIOD / 15, PERIOD).min(wait.saturating_sub(begun.elapsed())),
             );
         };
-        let mut records = Vec::from_iter(records.into_values());
-        let Some(first) = records.first_mut() else {
+        if records.is_empty() {
             return Err(Refused(format!(
                 "--merge: no worker has written to {place}; name the place of their `--share`"
             ))
             .into());
-        };
-        first.report.workers.iter_mut().for_each(|it| it.found_by_others.extend(signatures(&board)));
-        if let Some(hours) = silence.filter(|it| *it > STALE).map(|it| it.as_secs() / 3600) {
-            let reason = format!(
-                "no worker has written to {place} for {hours} hours, so its runs may be of older programs"
-            );
-            first.report.evidence.of_parts.push(Doubt::untested(reason));
         }
-        Ok(Gathered { place, records })
+        Ok(Gathered {
+            place,
+            records: records.into_values().collect(),
+            found: signatures(&board).collect(),
+            silence,
+        })
+    }
+
+    /// Adds to a merged hunt what the place as a whole says.
+    pub fn complete(&self, report: &mut HuntReport) {
+        report.workers.first_mut().into_iter().for_each(|it| it.found_by_others.extend(self.found.clone()));
+        if let Some(hours) = self.silence.filter(|it| *it > STALE).map(|it| it.as_secs() / 3600) {
+            let reason = format!(
+                "no worker has written to {} for {hours} hours, so its runs may be of older programs",
+                self.place
+            );
+            report.evidence.of_parts.push(Doubt::untested(reason));
+        }
     }
 
     /// Reads enough workers for a later hunt to continue from.
     pub fn some(path: &Path) -> anyhow::Result<Vec<Record>> {
         let place = Place::at(path).map_err(failed)?;
-        let board = Board::of(&place).map_err(failed)?;
-        let finders = BTreeSet::from_iter(board.authors(Kind::Seen).chain(board.authors(Kind::Done)));
+        let finders = place.workers_with_runs().map_err(failed)?;
         let present = place.workers().map_err(failed)?;
-        let chosen = present.iter().zip(0..).filter(|(it, at)| *at < INHERITED || finders.contains(&*it.id));
+        let chosen = present.iter().zip(0..).filter(|(it, at)| *at < INHERITED || finders.contains(&it.id));
         let batches = Vec::from_iter(chosen.map(|it| it.0));
         let read =
             batches.chunks(READERS).map(|batch| read_all(&place, batch)).collect::<Result<Vec<_>, _>>()?;
-        let mut records = Vec::from_iter(read.into_iter().flatten());
-        // Of several examples of a finding, the one that was explained is retried.
-        let explained = |record: &Record| {
-            Vec::from_iter(record.report.workers.iter().flat_map(|it| it.explained.clone()))
-        };
-        let all = BTreeSet::from_iter(records.iter().flat_map(explained));
-        for record in &mut records {
-            let own = explained(record);
-            record.state.examples.retain(|signature, _| own.contains(signature) || !all.contains(signature));
-        }
-        Ok(records)
+        Ok(read.into_iter().flatten().collect())
     }
 
     /// Unpacks each worker's examples into a folder of its own below `scratch`.
-    pub fn with_examples(mut self, scratch: &Path) -> anyhow::Result<Vec<Record>> {
+    pub fn take_with_examples(&mut self, scratch: &Path) -> anyhow::Result<Vec<Record>> {
         for Record { dir, report, .. } in &mut self.records {
             let id = dir.to_string_lossy().into_owned();
             *dir = scratch.join(&id);
@@ -135,7 +136,7 @@ impl Gathered {
                     (to.is_dir() || self.place.fetch_run(&id, &name, &to).map_err(failed)?).then_some(name);
             }
         }
-        Ok(self.records)
+        Ok(std::mem::take(&mut self.records))
     }
 }
 

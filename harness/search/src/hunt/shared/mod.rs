@@ -8,6 +8,8 @@ pub(super) mod parts;
 mod peers;
 pub(super) mod sum;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use squall_campaign::Refused;
 use squall_share::Topic;
@@ -29,8 +31,8 @@ pub(super) enum Work<'a> {
     Example(Example, &'a str),
     /// Shrinking and explaining the finding with this signature.
     Explanation(&'a str),
-    /// Trying whether the test can fail.
-    Harms,
+    /// Trying whether the tests of these targets can fail.
+    Harms(&'a BTreeSet<String>),
     /// Waiting for the work of others, to take it over if they are lost.
     Standby,
 }
@@ -42,7 +44,7 @@ impl Work<'_> {
             Work::Example(Example::Problem, name) => format!("problem {name}"),
             Work::Example(Example::Warning | Example::Mishap, name) => format!("notice {name}"),
             Work::Explanation(signature) => format!("explanation {signature}"),
-            Work::Harms => "harms".to_owned(),
+            Work::Harms(targets) => format!("harms {targets:?}"),
             Work::Standby => "standby".to_owned(),
         })
     }

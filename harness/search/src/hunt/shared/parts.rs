@@ -79,6 +79,37 @@ pub(in crate::hunt) fn join_findings(mut all: Vec<Located>) -> Vec<Located> {
     joined
 }
 
+/// Leaves a later hunt the explained example of each finding to retry. An example without the faults that this one needs has
+/// another cause and stays too, so the explained finding then gets its cause into its signature.
+pub(in crate::hunt) fn keep_one_recipe_of_each_cause(workers: &mut [Record]) {
+    let all = workers.iter().flat_map(|it| &it.report.findings).filter(|it| it.story.is_some());
+    for explained in Vec::from_iter(all.cloned()) {
+        let (signature, mut has_other_cause) = (&explained.signature, false);
+        for Record { report, state, .. } in &mut *workers {
+            match report.findings.iter().find(|it| it.signature == *signature) {
+                Some(own) if own.story.is_some() => {}
+                Some(own)
+                    if own.run.is_some()
+                        && needed(&explained)
+                            .into_iter()
+                            .flatten()
+                            .any(|it| !own.common_faults.contains(it)) =>
+                {
+                    has_other_cause = true;
+                }
+                _ => drop(state.examples.remove(signature)),
+            }
+        }
+        for Record { report, state, .. } in workers.iter_mut().filter(|_| has_other_cause) {
+            if let Some(own) = report.findings.iter_mut().find(|it| **it == explained) {
+                own.signature = listed_name(own);
+                let recipe = state.examples.remove(signature);
+                state.examples.extend(recipe.map(|it| (own.signature.clone(), it)));
+            }
+        }
+    }
+}
+
 fn add(all: &mut Vec<Located>, place: Option<usize>, new: Located) {
     match place {
         Some(place) => all[place].1 = combined(std::mem::take(&mut all[place].1), new.1),

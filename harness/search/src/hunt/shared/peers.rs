@@ -106,6 +106,8 @@ impl Peers {
         // A resumed worker gets a new id, because two copies of its store may be resumed.
         let mut row = report.workers.pop().unwrap_or_default();
         row.resumes.extend((!row.id.is_empty()).then(|| (row.id.clone(), report.runs())));
+        // The test may have changed since, and a merge takes the best result of each harm.
+        (report.harms, report.evidence.tests, row.harmed_targets) = Default::default();
         let (id, topic) = (Worker::new_id(), Topic::of(&hunt));
         report.workers = vec![hunt::Worker {
             id: id.clone(),
@@ -219,7 +221,7 @@ impl Peers {
 
     /// The harms count only if they were done since this worker has joined, because the test may have changed before.
     fn counts_from(&self, work: Work<'_>) -> Option<Instant> {
-        matches!(work, Work::Harms).then_some(self.joined)
+        matches!(work, Work::Harms(_)).then_some(self.joined)
     }
 
     /// Whether some worker is doing this.

@@ -55,6 +55,10 @@ pub(in crate::hunt) fn doubts(report: &HuntReport) -> Vec<Doubt> {
         [WorkerState::Running, WorkerState::Ended, WorkerState::Lost].map(|it| report.workers_that_are(it));
     let absent = lost + missing_shards(report.workers.iter()).len() as u64;
     let harms = BTreeSet::from_iter(report.workers.iter().filter_map(|it| it.tried_harms));
+    let is_harmed = |target: &String| report.workers.iter().any(|it| it.harmed_targets.contains(target));
+    let mut due =
+        report.workers.iter().filter(|it| it.tried_harms.is_some()).flat_map(|it| &it.passed_targets);
+    let lacks_harms = harms == BTreeSet::from([false]) || !due.all(is_harmed);
     let may_pass = running == 0 && report.new_findings().next().is_none();
     let unretried = report
         .workers
@@ -71,7 +75,7 @@ pub(in crate::hunt) fn doubts(report: &HuntReport) -> Vec<Doubt> {
         unreported.map(|it| format!("a worker whose report is not among these has found {it}; merge the place, or that worker's store")),
         (may_pass && !unretried.is_empty()).then(|| {
             let findings = counted(unretried.len() as u64, "finding");
-            format!("no worker has retried {findings} of earlier hunts; start one without `--shard`, and merge again")
+            format!("no worker has retried {findings} of earlier hunts; start one that has time for all, without `--shard`")
         }),
         (running > 0).then(|| {
             format!("{} still running; merge again later, or with `--wait`", counted(running, "worker"))
@@ -82,7 +86,7 @@ pub(in crate::hunt) fn doubts(report: &HuntReport) -> Vec<Doubt> {
                 counted(ended + absent, "worker")
             )
         }),
-        (may_pass && harms == BTreeSet::from([false])).then(|| {
+        (may_pass && lacks_harms).then(|| {
             "no worker has tried whether the test can fail; start another one, and merge again".to_owned()
         }),
         (BTreeSet::from_iter(report.workers.iter().map(|it| &it.hunt)).len() > 1).then(|| {
@@ -129,6 +133,16 @@ mod tests {
             assert_eq!(reasons.len(), usize::from(wanted.is_some()), "{workers}: {reasons:?}");
             assert!(wanted.is_none_or(|it| reasons[0].contains(it)), "{workers}: {reasons:?}");
         }
+    }
+
+    #[test]
+    fn each_target_with_a_passing_run_needs_its_harms() {
+        let mut report = report("e+ l-");
+        let names = |names: &str| names.split(' ').map(str::to_owned).collect();
+        (report.workers[0].harmed_targets, report.workers[1].passed_targets) = (names("a"), names("a b"));
+        assert_eq!(doubts(&report).len(), 1);
+        report.workers[0].harmed_targets = names("a b");
+        assert_eq!(doubts(&report), []);
     }
 
     #[test]

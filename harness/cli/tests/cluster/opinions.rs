@@ -301,7 +301,12 @@ fn blindness_reaches_the_merge_of_workers() {
     project.write("workload.py", &workload.replace("sys.argv[1]", "'both'"));
     project.hunt(0, &format!("{sharp} --share yesterday"));
     project.write("workload.py", &workload);
-    project.hunt(2, &format!("{sharp} --share place --resume"));
+    // With these dates, another worker has tried the harms while this one ran.
+    let later = std::time::SystemTime::now() + std::time::Duration::from_secs(3600);
+    for note in std::fs::read_dir(project.0.path().join("place/board")).expect("a board").flatten() {
+        std::fs::File::open(note.path()).and_then(|it| it.set_modified(later)).expect("own file");
+    }
+    project.hunt(0, &format!("{sharp} --share place --resume"));
     project.squall(2, "hunt --merge place");
 }
 

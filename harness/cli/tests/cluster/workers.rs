@@ -132,7 +132,12 @@ fn a_merge_tells_running_workers_from_lost_ones() {
     project.hunt(254, &format!("{WORKER} --seeds 1 --faults kill --store c"), "a place of its own");
     project.let_time_pass(Duration::from_secs(24 * 3600));
     project.hunt(254, &format!("{WORKER} --seeds 1 --store c"), "name a new place");
+    project.hunt(254, &format!("{WORKER} --seeds 1 --shard 2/2 --store b --resume"), "name a new place");
     project.hunt(2, "--merge place --wait 1h", "for 24 hours");
+    // Yesterday's runs do not make up for a night without any. This start outlasts the time limit on any machine.
+    project.script("head -c 10000000000 /dev/zero | cksum");
+    project.hunt(2, "c.yaml --share today --no-harms --time-limit 1ms --shard 2/2 --store b --resume", "");
+    project.hunt(2, "--merge today", "since the hunt was resumed");
     assert_eq!(project.reports().len(), 2);
     project.hunt(254, "--merge c", "holds no hunt");
 }

@@ -115,6 +115,15 @@ impl Causes {
         }
     }
 
+    /// Makes the runs of a finding get the signature that a merge has given it. Under the plain one they would replace the
+    /// example of another cause.
+    pub fn follow_renaming(&mut self, signature: &str) {
+        let (symptom, suffix) = signature.split_at(symptom_of(signature).len());
+        if self.all.get(symptom).into_iter().flatten().all(|it| it.suffix != suffix) {
+            self.add_named(signature);
+        }
+    }
+
     /// Adds a finding that was shown to need these faults. Returns its suffix.
     pub fn add(&mut self, symptom: &str, harms: FaultKinds) -> String {
         let (causes, suffix) = (self.all.entry(symptom.to_owned()).or_default(), suffix(&harms));

@@ -80,6 +80,7 @@ impl Inheritance {
             absorb(&mut all.state, record.state);
         }
         all.findings.truncate(CARRIED_MAX);
+        all.findings.iter().for_each(|finding| all.state.causes.follow_renaming(&finding.signature));
         all.state.examples.retain(|name, _| all.findings.iter().any(|finding| finding.signature == *name));
         Ok(all)
     }

@@ -65,9 +65,9 @@ fn doubts_about_runs(report: &HuntReport, is_merged_worker: bool) -> Vec<Doubt> 
         doubts.extend(latest.ended_early.clone());
         let all = report.verdicts();
         let since = latest.resumed_after.map(|before| [0, 1, 2].map(|i| all[i].saturating_sub(before[i])));
-        let too_few = too_few(all, "").or_else(|| too_few(since?, " since the hunt was resumed"));
-        // Other workers can make up for one that has tested too little, but not for one whose runs break.
-        doubts.extend(too_few.filter(|it| it.broken || !is_merged_worker));
+        // Other workers can make up for one that has tested too little, but not for one whose runs break or are old.
+        let as_a_whole = too_few(all, "").filter(|it| it.broken || !is_merged_worker);
+        doubts.extend(as_a_whole.or_else(|| too_few(since?, " since the hunt was resumed")));
     }
     if hung * RUNS_PER_HANG > report.runs() || *hung_seconds > report.seconds / 2.0 {
         doubts.push(Doubt::untested(format!("{} did not end and had to be stopped", counted(*hung, "run"))));

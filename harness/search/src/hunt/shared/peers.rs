@@ -96,7 +96,7 @@ impl Peers {
         let place = Place::at(&home::expand(path)).map_err(failed)?;
         let report = &mut record.report;
         let silence = place.workers().map_err(failed)?.iter().map(|it| it.age).min();
-        if let Some(silence) = silence.filter(|it| *it > STALE && report.workers.is_empty()) {
+        if let Some(silence) = silence.filter(|it| *it > STALE) {
             return Err(Refused(format!(
                 "{place} has a hunt whose last worker ended {} hours ago; name a new place, and continue with `--from {place}`",
                 silence.as_secs() / 3600

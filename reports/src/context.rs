@@ -146,8 +146,7 @@ pub(crate) fn circumstances(anomaly: &Anomaly) -> Option<String> {
 pub(crate) fn file_systems(run: &RunResult) -> Option<&'static str> {
     const NOTE: &str = "A simulated power failure discarded unsynced data. ext4 (data=ordered) and XFS can lose the \
         same data, with three known exceptions: ext4 usually keeps a file that was renamed over another, and both keep a \
-        file that was truncated and written again, and may keep a length that was set after an unsynced write. On \
-        `local`, `sync` and `syncfs` save nothing.";
+        file that was truncated and written again, and may keep a length that was set after an unsynced write.";
     let found = run.valid == Valid::No || run.liveness.recovered == Some(false);
     let mut discarded = run
         .faults

@@ -23,6 +23,7 @@ pub(crate) fn start(
     spawn: &Spawn,
     with: &[OwnedFd],
     memory: Option<u64>,
+    disk: Option<&Path>,
     mut spaces: Spaces,
     harness: BorrowedFd<'_>,
 ) -> Result<i32, Failed> {
@@ -33,10 +34,11 @@ pub(crate) fn start(
     let stdin = stdin.first().map(AsFd::as_fd);
     let clock = clock.first().map(AsFd::as_fd);
     let mut command = Command::prepare(spawn)?;
+    command.disk = disk.filter(|_| crate::clock::supported().is_ok()).map(Path::to_owned);
     let (reader, writer) = pipe2(OFlag::O_CLOEXEC).map_err(Failed::at("making a pipe"))?;
     if spawn.user.is_some() {
         // From here, so that it stays outside of the container's namespaces.
-        let supervisor = start_supervisor(clock, Some(writer.as_fd()));
+        let supervisor = start_supervisor(clock, Some(writer.as_fd()), disk);
         command.supervisor =
             Some(supervisor.map_err(|e| Failed { step: e.to_string(), errno: libc::ENOSYS })?);
     }
@@ -103,6 +105,8 @@ struct Command {
     /// Whether the process is that user already.
     has_user: bool,
     has_terminal: bool,
+    /// Where the node's faulty disk is mounted.
+    disk: Option<std::path::PathBuf>,
     /// The socket of its supervisor, if that was started before.
     supervisor: Option<OwnedFd>,
 }
@@ -129,6 +133,7 @@ impl Command {
             user: spawn.user,
             has_user: false,
             has_terminal,
+            disk: None,
             supervisor: None,
         })
     }
@@ -173,13 +178,14 @@ impl Command {
         let path = self.path.to_string_lossy().into_owned();
         let hidden = self.user.is_none() && view::is_covered(Path::new(&path)) && !Path::new(&path).exists();
         let hint = if hidden { " (each node has a /tmp, /run and /dev/shm of its own)" } else { "" };
-        if clock.is_none() && self.user.is_none() {
+        if clock.is_none() && self.user.is_none() && self.disk.is_none() {
             return execve(&self.path, &self.argv, &self.env)
                 .map_err(Failed::at(format!("executing {path}{hint}")));
         }
         let Command { argv, env, user, .. } = &self;
         let launch = Supervised {
             page: clock,
+            disk: self.disk.as_deref(),
             user: *user,
             has_user: self.has_user,
             supervisor: self.supervisor.as_ref().map(AsFd::as_fd),

@@ -36,6 +36,7 @@ pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
                     memory: None,
                     started: None,
                     was_started: false,
+                    has_disk: false,
                 }
                 .serve()
             }) {
@@ -83,6 +84,8 @@ struct Init<'a> {
     /// The container's current start.
     started: Option<Started>,
     was_started: bool,
+    /// Whether its data directory is on a faulty disk.
+    has_disk: bool,
 }
 
 /// The ids of a container's process 1 and of its main program. They differ if it has an init.
@@ -173,6 +176,7 @@ impl Init<'_> {
                 // Nothing here may look at the mount: nobody serves it before the descriptor is sent.
                 let step = format!("mounting a disk on {}", on.display());
                 give.push(faultfs::mount(&on).map_err(surroundings::failed(step))?);
+                self.has_disk = true;
                 Ok(Answer::Mounted)
             }
             Request::Terminal => {
@@ -189,7 +193,8 @@ impl Init<'_> {
     /// Starts a process, and returns its id.
     fn spawn(&mut self, spawn: &Spawn, with: &[OwnedFd]) -> Result<i32, Failed> {
         let (memory, harness) = (self.memory, self.harness);
-        let start = |spaces| exec::start(spawn, with, memory, spaces, harness);
+        let disk = self.has_disk.then_some(&*self.node.data);
+        let start = |spaces| exec::start(spawn, with, memory, disk, spaces, harness);
         let Some(container) = &self.node.container else { return start(Spaces::Node) };
         let is_its_user = spawn.user == Some(container.user) && container.user != [0, 0];
         let Some(main) = &spawn.main else {

@@ -5,6 +5,7 @@
 use std::ffi::{CStr, CString};
 use std::io;
 use std::os::fd::{BorrowedFd, OwnedFd};
+use std::path::Path;
 
 /// A program to start with a clock.
 #[derive(Debug)]
@@ -22,10 +23,12 @@ pub struct Launch<'a> {
     pub env: &'a [CString],
 }
 
-/// Like [`Launch`], for a program that needs a supervisor for its clock, its users or both.
+/// Like [`Launch`], for a program that needs a supervisor for its clock, its users or its disk.
 #[derive(Debug)]
 pub(crate) struct Supervised<'a> {
     pub page: Option<BorrowedFd<'a>>,
+    /// Where the node's faulty disk is mounted.
+    pub disk: Option<&'a Path>,
     /// The user and group that it starts as, if it runs in a container.
     pub user: Option<[u32; 2]>,
     /// Whether this process is in that user's namespace already.
@@ -76,6 +79,7 @@ pub fn exec_with_clock(launch: &Launch<'_>) -> LaunchError {
     let Launch { page, report, path, argv, env } = *launch;
     exec_supervised(&Supervised {
         page: Some(page),
+        disk: None,
         user: None,
         has_user: false,
         supervisor: None,
@@ -91,9 +95,10 @@ pub fn exec_with_clock(launch: &Launch<'_>) -> LaunchError {
 pub(crate) fn start_supervisor(
     page: Option<BorrowedFd<'_>>,
     report: Option<BorrowedFd<'_>>,
+    disk: Option<&Path>,
 ) -> Result<OwnedFd, LaunchError> {
     supported()?;
-    super::start::start_supervisor(page, report)
+    super::start::start_supervisor(page, report, disk)
 }
 
 pub(crate) fn exec_supervised(launch: &Supervised<'_>) -> LaunchError {

@@ -11,17 +11,28 @@ use libc::{c_ulong, pid_t, seccomp_notif, seccomp_notif_resp, sock_filter, sock_
 use super::arch::EXECS;
 use super::users::{ANNOUNCED, ignored};
 
+/// The calls that flush a whole file system.
+const FLUSHES: [i64; 2] = [libc::SYS_sync, libc::SYS_syncfs];
+
+/// What a filter announces besides `execve`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Calls {
+    /// The calls of [`super::users`].
+    pub users: bool,
+    pub flushes: bool,
+}
+
 /// Puts the calling thread, and all it starts from now on, under a filter, and returns the filter's listener.
-/// Only for processes with one thread. With `users`, the filter also has the calls of [`super::users`].
-pub(super) fn listen_to_execs(users: bool) -> io::Result<OwnedFd> {
-    match install_best(users) {
+/// Only for processes with one thread.
+pub(super) fn listen_to_execs(calls: Calls) -> io::Result<OwnedFd> {
+    match install_best(calls) {
         // Without a capability over its user namespace a process must first give up gaining privileges.
         Err(error) if error.raw_os_error() == Some(libc::EACCES) => {
             // SAFETY: takes no memory.
             if unsafe { libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) } < 0 {
                 return Err(io::Error::last_os_error());
             }
-            install_best(users)
+            install_best(calls)
         }
         other => other,
     }
@@ -37,16 +48,16 @@ pub(super) fn is_available() -> bool {
 /// SPEC_ALLOW: programs are slowed by no mitigation that they would not have otherwise.
 const FLAGS: c_ulong = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
 
-fn install_best(users: bool) -> io::Result<OwnedFd> {
+fn install_best(calls: Calls) -> io::Result<OwnedFd> {
     // WAIT_KILLABLE (Linux 5.19): an announced `execve` is not announced anew after every signal.
-    match install(FLAGS | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, users) {
-        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => install(FLAGS, users),
+    match install(FLAGS | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, calls) {
+        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => install(FLAGS, calls),
         other => other,
     }
 }
 
-fn install(flags: c_ulong, users: bool) -> io::Result<OwnedFd> {
-    let mut filter = filter(users);
+fn install(flags: c_ulong, calls: Calls) -> io::Result<OwnedFd> {
+    let mut filter = filter(calls);
     let program = sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
     // SAFETY: the kernel copies the program, which lives until after the call.
     let fd =
@@ -58,7 +69,7 @@ fn install(flags: c_ulong, users: bool) -> io::Result<OwnedFd> {
     Ok(unsafe { OwnedFd::from_raw_fd(fd as i32) })
 }
 
-fn filter(users: bool) -> Vec<sock_filter> {
+fn filter(calls: Calls) -> Vec<sock_filter> {
     const LOAD: u16 = (libc::BPF_LD | libc::BPF_W | libc::BPF_ABS) as u16;
     const EQUAL: u16 = (libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K) as u16;
     const RETURN: u16 = (libc::BPF_RET | libc::BPF_K) as u16;
@@ -71,9 +82,12 @@ fn filter(users: bool) -> Vec<sock_filter> {
     for (architecture, numbers) in EXECS {
         let native = architecture == EXECS[0].0;
         let mut numbers: Vec<_> = numbers.iter().map(|number| (*number, announce)).collect();
-        if users && native {
+        if calls.users && native {
             numbers.extend(ANNOUNCED.map(|number| (number as u32, announce)));
             numbers.extend(ignored().map(|number| (number as u32, succeed)));
+        }
+        if calls.flushes && native {
+            numbers.extend(FLUSHES.map(|number| (number as u32, announce)));
         }
         // Each number is a comparison and a return, before and after them a load and an allowing return.
         let block = numbers.len() as u8 * 2 + 2;
@@ -101,6 +115,11 @@ pub(super) struct Announced {
 }
 
 impl Announced {
+    /// Whether it is `sync` or `syncfs`, whose numbers are not those of an `execve` in any table.
+    pub fn flushes(&self) -> bool {
+        FLUSHES.contains(&self.number)
+    }
+
     /// Whether it is a call about users. No number of those is that of an `execve` in any table.
     pub fn changes_user(&self) -> bool {
         ANNOUNCED.contains(&self.number)

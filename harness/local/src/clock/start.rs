@@ -9,6 +9,7 @@ use std::ffi::CString;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::path::Path;
 
 use libc::{c_char, c_int, c_uint};
 
@@ -38,7 +39,7 @@ pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> 
     let failed = |what| move |source| LaunchError::Prepare { what, source };
     let ours = match launch.supervisor {
         Some(socket) => socket.try_clone_to_owned().map_err(failed("reaching the clock's supervisor"))?,
-        None => start_supervisor(launch.page, launch.report)?,
+        None => start_supervisor(launch.page, launch.report, launch.disk)?,
     };
     // SAFETY: neither call takes memory. A process that changed its user is not traceable by that user
     // until its next `exec`, unless it says so; where Yama restricts tracing, it names who may.
@@ -46,8 +47,8 @@ pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> 
         libc::prctl(libc::PR_SET_DUMPABLE, 1, 0, 0, 0);
         libc::prctl(libc::PR_SET_PTRACER, libc::PR_SET_PTRACER_ANY, 0, 0, 0);
     }
-    let listener =
-        seccomp::listen_to_execs(launch.user.is_some()).map_err(failed("installing a seccomp filter"))?;
+    let calls = seccomp::Calls { users: launch.user.is_some(), flushes: launch.disk.is_some() };
+    let listener = seccomp::listen_to_execs(calls).map_err(failed("installing a seccomp filter"))?;
     descriptors::send(ours.as_fd(), listener.as_fd()).map_err(failed("reaching the clock's supervisor"))?;
     drop(listener);
     launch
@@ -64,10 +65,14 @@ pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> 
 }
 
 /// See [`super::start_supervisor`].
-pub(super) fn start_supervisor(page: Descriptor<'_>, report: Descriptor<'_>) -> Result<OwnedFd, LaunchError> {
+pub(super) fn start_supervisor(
+    page: Descriptor<'_>,
+    report: Descriptor<'_>,
+    disk: Option<&Path>,
+) -> Result<OwnedFd, LaunchError> {
     let failed = |what| move |source| LaunchError::Prepare { what, source };
     let (ours, theirs) = socket_pair().map_err(failed("making a socket pair"))?;
-    fork_supervisor(page, report, theirs).map_err(failed("starting the clock's supervisor"))?;
+    fork_supervisor(page, report, disk, theirs).map_err(failed("starting the clock's supervisor"))?;
     Ok(ours)
 }
 
@@ -82,7 +87,12 @@ fn socket_pair() -> io::Result<(OwnedFd, OwnedFd)> {
 
 /// Forks the supervisor by way of a process that ends at once, so that the program to be has no child that it
 /// does not know of.
-fn fork_supervisor(page: Descriptor<'_>, report: Descriptor<'_>, socket: OwnedFd) -> io::Result<()> {
+fn fork_supervisor(
+    page: Descriptor<'_>,
+    report: Descriptor<'_>,
+    disk: Option<&Path>,
+    socket: OwnedFd,
+) -> io::Result<()> {
     // SAFETY: the caller has one thread, so its copy may do anything.
     match unsafe { libc::fork() } {
         -1 => Err(io::Error::last_os_error()),
@@ -90,7 +100,7 @@ fn fork_supervisor(page: Descriptor<'_>, report: Descriptor<'_>, socket: OwnedFd
             // SAFETY: as above.
             let supervisor = unsafe { libc::fork() };
             if supervisor == 0 {
-                let done = supervise(page, report, socket);
+                let done = supervise(page, report, disk, socket);
                 exit(c_int::from(done.is_err()));
             }
             exit(c_int::from(supervisor < 0));
@@ -122,7 +132,12 @@ fn wait_for(child: libc::pid_t) -> io::Result<()> {
 }
 
 /// The life of a supervisor: it keeps nothing of its parent's but the page and the report.
-fn supervise(page: Descriptor<'_>, report: Descriptor<'_>, socket: OwnedFd) -> io::Result<()> {
+fn supervise(
+    page: Descriptor<'_>,
+    report: Descriptor<'_>,
+    disk: Option<&Path>,
+    socket: OwnedFd,
+) -> io::Result<()> {
     // A session of its own: signals to the program's group are not for it. All signals but SIGKILL and SIGSTOP
     // are blocked: it ends when its tree does, and not before.
     // SAFETY: takes no memory but a C string and a signal set of ours.
@@ -141,7 +156,14 @@ fn supervise(page: Descriptor<'_>, report: Descriptor<'_>, socket: OwnedFd) -> i
     let page = page.map(MappedPage::of).transpose()?;
     let listener = descriptors::receive(socket.as_fd())?;
     drop(socket);
-    Supervisor { listener, page, users: users::Users::default(), report: report.map(File::from) }.run()
+    Supervisor {
+        listener,
+        page,
+        disk: disk.map(Path::to_owned),
+        users: users::Users::default(),
+        report: report.map(File::from),
+    }
+    .run()
 }
 
 /// Closes every descriptor but these, so that pipes and files of the program end when the program does.

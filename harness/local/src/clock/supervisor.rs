@@ -1,4 +1,4 @@
-//! The process beside a program that patches what the program's tree executes, and does nothing else.
+//! The process beside a program that patches what the program's tree executes, and passes its `sync` on to a faulty disk.
 //!
 //! It is not the program's parent, so process ids, exit statuses, signals and stops are exactly as without it;
 //! it holds a process by ptrace only from the moment an `execve` is announced until its result is patched,
@@ -8,6 +8,7 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use libc::pid_t;
@@ -25,6 +26,8 @@ pub(super) struct Supervisor {
     pub listener: OwnedFd,
     pub page: Option<MappedPage>,
     pub users: Users,
+    /// Where the node's faulty disk is mounted.
+    pub disk: Option<PathBuf>,
     pub report: Option<File>,
 }
 
@@ -48,6 +51,15 @@ impl Supervisor {
     fn serve(&mut self, announced: Announced) -> io::Result<()> {
         if announced.changes_user() {
             return seccomp::answer(self.listener.as_fd(), announced, self.users.change(announced));
+        }
+        if let Some(disk) = self.disk.as_ref().filter(|_| announced.flushes()) {
+            let reply = match crate::faultfs::flush_disk(disk) {
+                // `sync` reports no error, and would wait for all disks of the machine.
+                _ if announced.number == libc::SYS_sync => Reply::Succeed,
+                Ok(()) => Reply::Continue,
+                Err(error) => Reply::Fail(error.raw_os_error().unwrap_or(libc::EIO)),
+            };
+            return seccomp::answer(self.listener.as_fd(), announced, reply);
         }
         let ids = self.users.after_exec(announced.pid);
         if self.page.is_none() && ids.is_none() {

@@ -13,7 +13,7 @@
 //!   what it has cached, for which it may wait for us.
 //!
 //! Deliberately absent: extended attributes and device files; undoing changes of mode, owner and times;
-//! `sync(2)` and the range of `msync`, which the kernel does not tell FUSE file systems about.
+//! the range of `msync`, which the kernel does not tell FUSE file systems about.
 
 mod attributes;
 pub mod bench;
@@ -30,7 +30,9 @@ mod serve;
 mod server;
 mod state;
 mod tree;
+mod whole_flush;
 
 pub use mount::{mount, mount_options};
 pub use options::{Options, Owner};
 pub use serve::FaultFs;
+pub(crate) use whole_flush::flush_disk;

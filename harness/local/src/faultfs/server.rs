@@ -8,9 +8,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use fuser::{
     BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
-    InitFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
-    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow,
-    WriteFlags,
+    InitFlags, IoctlFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate,
+    ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen, ReplyStatfs, ReplyWrite,
+    Request, TimeOrNow, WriteFlags,
 };
 use squall_cluster::{DiskCall, DiskDecision};
 
@@ -400,6 +400,34 @@ impl Filesystem for Server {
             if decision.lost { Ok(()) } else { self.shared.sync_folder(ino.0) }
         };
         self.answer_empty(decision, work, reply);
+    }
+
+    fn ioctl(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        _: IoctlFlags,
+        request: u32,
+        _: &[u8],
+        _: u32,
+        reply: ReplyIoctl,
+    ) {
+        if request != super::whole_flush::REQUEST {
+            return reply.error(Errno::from_i32(libc::ENOTTY));
+        }
+        let decision = self.decide(DiskCall::Fsync, ino.0, 0, || false);
+        let work = || {
+            self.shared.rules.counts.fsyncs.add(1);
+            if !decision.lost {
+                self.shared.write_back_as_of(Instant::now());
+            }
+            Ok(())
+        };
+        self.answer(decision, work, move |result| match result {
+            Ok(()) => reply.ioctl(0, &[]),
+            Err(error) => reply.error(error),
+        });
     }
 
     fn fallocate(

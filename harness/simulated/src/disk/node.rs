@@ -431,7 +431,7 @@ impl NodeDisk {
         (self.names.count(), self.recorder.as_ref().map_or(0, Recorder::events))
     }
 
-    /// A flush of the whole disk begins. Returns the nanoseconds by which it is delayed.
+    /// A flush of the whole disk begins. Returns the nanoseconds by which it is delayed, or the bits of a negative error.
     pub fn sync(&mut self, by: &Caller, now: Instant) -> io::Result<u64> {
         let root = self.root.clone();
         self.record(|recorder| recorder.catch_up(true).map(|()| recorder.flushes(by.thread, &root, None)))?;
@@ -449,7 +449,7 @@ impl NodeDisk {
             let commits = self.journals.begin(Flushed::Folder, self.position(), |_, _| true);
             self.flushes.insert(by.thread, Flush { files, commits });
         }
-        Ok(answer(&decision).max(0) as u64)
+        Ok(answer(&decision) as u64)
     }
 
     /// The file of the data folder that is mapped at an address, with the address's offset in it.

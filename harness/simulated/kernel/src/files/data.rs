@@ -109,9 +109,13 @@ impl Kernel {
         let mut late = 0;
         if matches!(call.number, nr::SYNC | nr::SYNCFS) && self.is_watched() {
             self.consult(Op::Sync, [0; 2], program)?;
-            late = self.fs.request.late;
+            late = self.fs.request.late as i64;
         }
-        Ok(self.flush(late, 0))
+        // A negative delay is an error, which `sync` cannot report.
+        if late < 0 && call.number == nr::SYNCFS {
+            return Err(late);
+        }
+        Ok(self.flush(late.max(0) as u64, 0))
     }
 
     /// The error that Linux would give for the arguments of a flush.

@@ -232,6 +232,19 @@ fn bad_values_get_one_clear_error() {
 }
 
 #[test]
+fn an_included_test_is_not_dropped_silently() {
+    let base = "services: {a: {image: i}}\nx-squall: {test: {workload: pytest}, trouble: [BROKEN]}";
+    let load = |keys: &str| {
+        let own = format!("include: [base.yaml]\n{keys}");
+        Folder::with(&[("compose.yaml", &own), ("base.yaml", base)]).load(Options::default())
+    };
+    assert!(load("").unwrap_err().contains("`test` would not be used"));
+    assert!(load("x-squall: {test: {workload: make}}").unwrap_err().contains("`trouble` would not be used"));
+    let project = load("x-squall: {test: {workload: make}, trouble: !reset null}").unwrap();
+    assert!(project.x_squall.unwrap().get("trouble").is_none());
+}
+
+#[test]
 fn small_files_cannot_expand_without_limit() {
     let aliases = (1..12).map(|n| format!("x-{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); 9].join(",")));
     assert!(

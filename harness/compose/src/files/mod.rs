@@ -55,6 +55,20 @@ fn project_name(documents: &[Node], dir: &Path, variables: &Variables) -> Result
     Ok(normalised(&name).or_else(|| normalised(&folder)).unwrap_or_else(|| "compose".to_owned()))
 }
 
+/// As in Compose, the extensions at the top of an included file do not count. A test or a check must not vanish with them.
+fn refuse_dropped_keys(included: &Node, document: &Node) -> Result<(), Problem> {
+    let Some(Tree::Map(entries)) = included.get("x-squall").map(|it| &it.tree) else { return Ok(()) };
+    let is_replaced = |name: &str| matches!(document.get("x-squall").map(|it| &it.tree), Some(Tree::Map(own)) if own.iter().any(|(key, _)| key.name == name));
+    match entries.iter().find(|(key, _)| !is_replaced(&key.name)) {
+        Some((key, node)) => Err(node.complain(format!(
+            "`{0}` would not be used, because `include` leaves out a file's top-level `x-squall`; copy it into the `x-squall` of \
+             the including file, or write `{0}: !reset null` there",
+            key.name
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Reads the main project or an included one.
 struct Reader<'a> {
     /// Relative paths start here, in override files too.
@@ -96,6 +110,7 @@ impl Reader<'_> {
         let mut all = Node::new(&document.at, Tree::Map(Vec::new()));
         for item in include.list()? {
             let mut project = self.included(item)?;
+            refuse_dropped_keys(&project, &document)?;
             if let Tree::Map(entries) = &mut project.tree {
                 entries.retain(|(key, _)| key.name != "name" && !key.name.starts_with("x-"));
             }

@@ -1,14 +1,32 @@
 //! Faults on the single processes of a node. This is not part of the stable API.
 
+use std::time::Instant;
+
 use crate::Error;
 
 /// A process with at most so many bytes of its own, such as a shell or `tee`, is not killed for memory beside a larger one.
 pub const SMALL: u64 = 1 << 20;
 
+/// A descendant of a program has died of an error of its own.
+#[derive(Clone, Debug)]
+pub struct ChildCrash {
+    /// The name of its executable.
+    pub name: String,
+    /// Such as 11 for SIGSEGV.
+    pub signal: i32,
+    /// When it died.
+    pub at: Instant,
+}
+
 /// `programs` are the process ids of the node's programs. Probes and test commands are not among their descendants.
 pub trait Processes: Send + Sync {
     /// Kills one of the programs' descendants, which `choice` selects, and returns its name. `None` if none is worth killing.
     fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error>;
+
+    /// The first crash of each name and signal since the last call. Linux tells only a process's parent, so a real node has none.
+    fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
+        Ok(Vec::new())
+    }
 
     /// Lets the programs and their descendants open only `room` more descriptors than they have.
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error>;

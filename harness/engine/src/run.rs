@@ -353,7 +353,7 @@ impl<'a> ActiveRun<'a> {
             .review_proxy()
             .inspect_err(|e| self.note(squall_requests::Board::TROUBLE, e.to_string()));
         // The log of a failed start needs its header too.
-        let mut lived = self.take_sequel().and(relayed).and(lived);
+        let mut lived = self.take_sequel().and(relayed).and(self.note_crashed_children()).and(lived);
         // A full disk overrides any other result, since it may have caused that result.
         if let Some(full) = self.room.look().await {
             self.note("no-room", full.clone());
@@ -401,6 +401,13 @@ impl<'a> ActiveRun<'a> {
             driven,
             recovery_seconds,
             stopped: self.deployment.stop.reason(),
+        })
+    }
+
+    fn note_crashed_children(&self) -> Result<(), Error> {
+        let serves = self.served.load(Ordering::Relaxed);
+        (0..self.deployment.nodes.len()).try_for_each(|node| {
+            crate::watch::tolerated::note_children(&self.deployment, node, serves, |_| false)
         })
     }
 
@@ -453,6 +460,7 @@ impl<'a> ActiveRun<'a> {
             self.spec.target.bootstrap(&self.deployment).await?;
         }
         ready::wait(&self.deployment, self.spec.op_timeout, self.spec.ready_limit).await?;
+        self.note_crashed_children()?;
         self.served.store(true, Ordering::Relaxed);
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
@@ -697,6 +705,10 @@ impl<'a> ActiveRun<'a> {
         let coverage = phase.coverage(|worker| Context::new(seed, worker, count, worker as u32, 0, now));
         if !coverage.is_complete() {
             self.note(CUT_SHORT, "the final reads were not completed".into());
+            // A system may refuse to read corrupted data.
+            if phase.is_stuck() && !(0..self.deployment.nodes.len()).any(|node| excuses.is_spoilt(node)) {
+                self.note(described::UNREADABLE, coverage.to_string());
+            }
         }
         self.note_coverage(&coverage);
         driven

@@ -160,7 +160,7 @@ def needed_step(dice: Dice, fault: str) -> Map:
     step = {"at": "4s", "every": "4s", "for": "500ms", "fault": aimed(dice, fault)}
     return (
         {**step, "on": "n1" if dice["form"] == "plain" else "db"}
-        if fault == "kill"
+        if fault in ("kill", "stop")
         else step
     )
 

@@ -55,7 +55,7 @@ def readiness(dice: Dice, project: Project, name: str) -> Map:
 
 def add_database(dice: Dice, project: Project) -> None:
     project.top["options"] = {
-        "sync": dice.pick("sync", "fsync*3 fdatasync O_DSYNC lazy"),
+        "sync": dice.pick("sync", "fsync*3 fdatasync O_DSYNC syncfs lazy"),
         "copy": dice.pick("copy", "write*3 sendfile splice copy_file_range"),
     }
     if dice["sync"] == "lazy":

@@ -27,7 +27,7 @@ class Twist:
 
 CHECKED = {
     "way": "client own commands templates",
-    "sync": "fsync fdatasync O_DSYNC",
+    "sync": "fsync fdatasync O_DSYNC syncfs",
     "agreement": "no",
 }
 TICKETS = {**CHECKED, "way": "own commands templates", "model": "no"}
@@ -163,6 +163,24 @@ TWISTS: dict[str, Twist] = {
         {"bug": "segfault", "in": "member"},
         named=SIGNAL,
     ),
+    "child-segfaults": Twist(
+        {"provider": "simulated"}, {"bug": "child-segfault", "in": "db"}, named=SIGNAL
+    ),
+    "aborts-at-a-stop": Twist(
+        {"trial": "campaign"},
+        {"bug": "aborts-at-a-stop", "in": "db"},
+        needs="stop",
+        named=SIGNAL,
+        weight=1,
+    ),
+    **{
+        f"sometimes-restarts-{name}": Twist(
+            {**CHECKED, "trial": "hunt", "model": "no"},
+            {"bug": name, "in": "db"},
+            weight=1,
+        )
+        for name in ("read-only", "unreadable")
+    },
     "hangs": Twist(
         {**CHECKED, "way": "client own commands"},
         {"bug": "hangs", "in": "db", "when": "later"},

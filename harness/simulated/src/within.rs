@@ -2,7 +2,9 @@
 //! simulation Linux refuses them. Links are named by endpoints, see [`squall_kernel::address`].
 
 use std::io;
+use std::time::{Duration, Instant};
 
+use squall_cluster::processes::ChildCrash;
 use squall_kernel::{Change, Policy, ReplyRule, own};
 
 use crate::Start;
@@ -37,6 +39,19 @@ pub(crate) fn kill_child(id: u32, choice: u64, small: u64) -> io::Result<Option<
     // SAFETY: the call writes at most 16 bytes.
     let killed = unsafe { call(own::KILL_CHILD, [id.into(), choice, small, name.as_mut_ptr() as u64]) }?;
     Ok((killed == 1).then(|| String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned()))
+}
+
+/// Takes the next crash of a process that a program of this node has started.
+pub(crate) fn take_crash(node: usize) -> io::Result<Option<ChildCrash>> {
+    let (mut name, mut age) = ([0; 16], 0_u64);
+    // SAFETY: the call writes at most 16 bytes and one number.
+    let signal =
+        unsafe { call(own::TAKE_CRASH, [node as u64, name.as_mut_ptr() as u64, &raw mut age as u64, 0]) }?;
+    Ok((signal != 0).then(|| ChildCrash {
+        name: String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned(),
+        signal: signal as i32,
+        at: Instant::now() - Duration::from_nanos(age),
+    }))
 }
 
 /// Starts a program: its process id.

@@ -147,11 +147,14 @@ fn print_notices(summary: &HuntSummary) {
     const LISTED: usize = 15;
     for notice in summary.notices.iter().take(LISTED) {
         let label = match notice.kind {
-            _ if notice.known => "known crash",
+            NoticeKind::Crash if notice.known => "known crash",
+            _ if notice.known => "known",
             NoticeKind::Warning => "warning",
             NoticeKind::Crash => "crash",
             // Their runs are listed with those that have no verdict, and their text is in a doubt.
-            NoticeKind::BrokenTest | NoticeKind::FailedCheck => continue,
+            NoticeKind::BrokenTest | NoticeKind::FailedCheck | NoticeKind::Stall | NoticeKind::Unjudged => {
+                continue;
+            }
         };
         say(&format!("{label} in {}: {}", counted(notice.runs, "run"), notice.in_short()));
         let folder = notice.run.as_ref().map(|run| format!("; example: {run}")).unwrap_or_default();
@@ -208,6 +211,8 @@ fn print_findings(summary: &HuntSummary, status: &str) {
             commands(finding, &summary.store).iter().for_each(|command| say(&format!("       {command}")));
         } else if finding.runs > 0 {
             note(&format!("known  {seen}"));
+        } else if report.evidence.unretried.contains(&finding.signature) {
+            note(&format!("open   {}; an earlier hunt saw it, and it was not retried", finding.signature));
         } else {
             note(&format!("absent {seen}; an earlier hunt saw it"));
         }

@@ -7,10 +7,11 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value as Json, json};
+use squall_cluster::Capability::Disk;
 use squall_testing::Test;
 use tempfile::TempDir;
 
-use crate::needs::{clusters, python};
+use crate::needs::{can, clusters, python};
 use crate::support::{Done, finish, squall};
 
 pub fn tests() -> Vec<Test> {
@@ -19,8 +20,18 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_doubt_a_test_that_notices_nothing", a_blind_test_is_not_green),
         Test::new("hunts_notice_a_crash_under_restart", notices::a_crash_under_restart_is_not_green),
         Test::new("hunts_notice_a_start_that_fails_sometimes", notices::a_shared_start_hides_no_failed_one),
+        Test::new("hunts_notice_a_crashed_worker", notices::a_crashed_worker_is_not_green),
+        Test::new("hunts_notice_a_crash_at_a_stop", notices::a_crash_at_a_stop_is_not_green),
     ];
     let nightly = [
+        Test::new(
+            "hunts_notice_no_crash_in_other_ends_of_children",
+            notices::other_ends_of_children_are_no_crashes,
+        ),
+        Test::new("hunts_notice_a_rare_stall", notices::a_rare_stall_is_not_green),
+        Test::new("hunts_notice_a_rare_unsupported_call", notices::a_rare_unsupported_call_is_not_green),
+        Test::new("hunts_notice_a_finding_that_was_not_retried", an_unretried_finding_stays_open),
+        clusters("flushes_of_the_whole_disk_save_data", whole_flushes_save_data).needs(can(Disk)),
         Test::new("hunts_pass_a_stateless_service", a_stateless_service_stays_green),
         Test::new("hunts_tell_a_harm_without_effect_from_a_missed_one", repetitions_need_an_effect),
         Test::new("hunts_tell_a_check_from_a_parser", parsers_are_no_checks),
@@ -130,6 +141,36 @@ fn a_test_is_told_what_it_would_notice() {
     project.shows(&done, "would not notice a request applied twice");
     assert_eq!((&done.json["seeds"], &done.json["findings"]), (&json!(1), &json!([])));
     assert_eq!(project.read("store/latest/seeds.jsonl").lines().count(), 1);
+}
+
+fn whole_flushes_save_data() {
+    for flaw in ["syncs-all", "syncs-disk"] {
+        let project = Project::new(flaw, "losses");
+        project.write("campaign.yaml", &CAMPAIGN.replace("kill", "power-loss"));
+        project.squall(0, "run campaign.yaml --provider local");
+        project.squall(0, "run campaign.yaml --provider simulated");
+    }
+    // The power fails before any flush has succeeded again, so the counter must have been told of the errors.
+    let project = Project::new("syncs-disk", "losses");
+    let errors = "{at: 200ms, for: 600ms, fault: {disk-error: {bounded: false, calls: [fsync], share: 1}}}, ";
+    let campaign =
+        CAMPAIGN.replace("kill", "power-loss").replace("[{at: 400ms", &format!("[{errors}{{at: 600ms"));
+    project.write("campaign.yaml", &campaign);
+    project.squall(0, "run campaign.yaml --provider local");
+    project.squall(0, "run campaign.yaml --provider simulated");
+}
+
+fn an_unretried_finding_stays_open() {
+    let (project, quick) = (Project::new("forgets", "losses"), "--no-shrink --no-harms --seeds 1");
+    project.hunt(1, &format!("{quick} --store lost"));
+    project.write("target.yaml", &project.read("target.yaml").replace("forgets", "wraps"));
+    project.hunt(1, &format!("{quick} --store crashed --seed 50"));
+    project.squall(1, "hunt --merge lost crashed --store first");
+    project.write("target.yaml", &project.read("target.yaml").replace("wraps", ""));
+    let short = project.hunt(2, &format!("{quick} --from first"));
+    project.shows(&short, "were not retried");
+    project.hunt(0, &format!("{quick} --from store --store third"));
+    project.hunt(0, &format!("{quick} --resume"));
 }
 
 fn a_blind_test_is_not_green() {

@@ -21,6 +21,9 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 /// How many operations are still drawn from a generator after the time limit, to count the keys that it did not reach.
 const UNSENT_MAX: usize = 1_000_000;
 
+/// So many failures in a row tell a read that cannot succeed from one for which the time was too short.
+const STUCK_AFTER: u32 = 3;
+
 /// When the phase gives up, in nanoseconds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
@@ -65,6 +68,7 @@ struct State {
     limits: Limits,
     begun: u64,
     answered_at: u64,
+    failed_at: u64,
     slots: Vec<Slot>,
     covered: BTreeMap<Object, bool>,
     last_error: Option<String>,
@@ -91,6 +95,7 @@ impl FinalPhase {
             limits,
             begun: now,
             answered_at: now,
+            failed_at: now,
             slots: std::iter::repeat_with(Slot::default).take(workers).collect(),
             covered: BTreeMap::new(),
             last_error: None,
@@ -99,6 +104,14 @@ impl FinalPhase {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the last operations of some worker have all failed.
+    pub fn is_stuck(&self) -> bool {
+        let state = self.state();
+        // With long timeouts, the whole silence has room for only a few attempts.
+        let is_silent = state.failed_at.saturating_sub(state.answered_at) > state.limits.silence / 2;
+        is_silent || state.slots.iter().any(|slot| slot.failures >= STUCK_AFTER)
     }
 
     /// What was read and what was not. `context` gives the context in which a worker would ask for an operation.
@@ -223,6 +236,7 @@ impl Generator for FinalPhase {
             state.covered.extend(Object::of(&op).map(|object| (object, true)));
         } else {
             state.slots[worker].failures += 1;
+            state.failed_at = state.failed_at.max(event.time);
             state.last_error = event.meta.as_ref().and_then(|meta| meta.error.clone());
             if op.read_only && !state.is_excused(&op) {
                 state.slots[worker].current = Some((op, process));

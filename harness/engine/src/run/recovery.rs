@@ -61,7 +61,7 @@ impl ActiveRun<'_> {
             Some(_) if deployment.stop.is_stopped() || self.room.is_short() => Recovery::Failed,
             Some((criterion, misses)) => self.note_stall(&criterion, &misses, seconds),
             None if has_clients && !criteria.has_served() => {
-                self.note_undecided("the probes pass, but no operation has succeeded".into())
+                self.note_undecided(None, "the probes pass, but no operation has succeeded".into())
             }
             None => {
                 self.tell(decided(true, seconds).note(None, "every node serves requests again"));
@@ -93,7 +93,7 @@ impl ActiveRun<'_> {
         if self.spec.workload.name() == OWN && *refused > 0 {
             let what =
                 if let Criterion::Answer(f) = criterion { format!("`{f}`") } else { "operation".to_owned() };
-            return self.note_undecided(format!(
+            return self.note_undecided(Some(described::REFUSING), format!(
                 "every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result"
             ));
         }
@@ -110,8 +110,8 @@ impl ActiveRun<'_> {
         if *criterion == Criterion::Succeed { Recovery::Failed } else { Recovery::Partial }
     }
 
-    fn note_undecided(&self, why: String) -> Recovery {
-        self.tell(Recovered::default().note(None, why));
+    fn note_undecided(&self, cause: Option<&str>, why: String) -> Recovery {
+        self.tell(Recovered { cause, ..Recovered::default() }.note(None, why));
         Recovery::Partial
     }
 

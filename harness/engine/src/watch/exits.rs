@@ -18,6 +18,7 @@ use crate::membership::Standing;
 use crate::watch::crash_loops::CrashLoops;
 use crate::watch::notes::note_exit;
 use crate::watch::room::Room;
+use crate::watch::tolerated;
 use crate::watch::twins::Twins;
 
 /// What decides whether an end is excused.
@@ -78,8 +79,16 @@ impl Watched {
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
             let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
             if excused && !event.expected && is_notable && !room.is_short() {
-                crate::watch::tolerated::note(&deployment, index, &event, serves);
+                tolerated::note(&deployment, index, &event, serves);
+            } else if event.expected
+                && let Some(text) = tolerated::note_stopped(&deployment, index, &event, serves)
+                && warned.insert(text.clone())
+            {
+                warn(&deployment, text);
             }
+            // An error here comes again when the run asks at its end.
+            tolerated::note_children(&deployment, index, serves, |it| tolerated::reports(&event, minded, it))
+                .ok();
             if let Some(text) = explanation(after_exit, node.name()).filter(|_| watchdog.is_none()) {
                 warn(&deployment, text);
             }

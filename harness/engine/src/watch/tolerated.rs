@@ -1,10 +1,14 @@
 //! Programs that have failed without making their run invalid. A hunt counts them, and does not pass over a crash.
 
-use squall_cluster::{Exit, ExitEvent};
-use squall_facts::notes::Tolerated;
+use std::time::Duration;
 
-use crate::Deployment;
+use squall_cluster::processes::ChildCrash;
+use squall_cluster::{Exit, ExitEvent};
+use squall_facts::notes::{Tolerated, plain};
+
+use crate::described::is_twin;
 use crate::membership::Standing;
+use crate::{Deployment, Error};
 
 const SIGSEGV: i32 = 11;
 /// The signals with which a program ends because of an error of its own.
@@ -12,44 +16,133 @@ const FATAL: [(i32, &str); 6] =
     [(4, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
 /// Shells and init programs exit with this plus the signal of their child.
 const SIGNALLED: i32 = 128;
+/// A wrapper ends within this time after its child.
+const WRAPPER_DELAY: Duration = Duration::from_secs(1);
 
-/// Records an exit that nobody has asked for and that is excused. `serves` says whether the cluster has started.
-pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serves: bool) {
-    if crate::described::is_twin(&*deployment.target, node) {
-        return;
-    }
-    let signal = match event.exit {
+/// The number and the name of the signal, if a crash has caused this exit.
+fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
+    let signal = match exit {
         Exit::Signal(signal) => signal,
         Exit::Code(code) => code - SIGNALLED,
     };
-    let fatal = FATAL.into_iter().find(|(number, _)| *number == signal);
-    // Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
-    let (when, may_abort) = if deployment.excuses.now(node) {
-        let is_for_data = deployment.excuses.is_for_data(node);
-        (
-            if is_for_data { " after a fault of its disk or memory" } else { " after an error of a socket" },
-            true,
-        )
-    } else if deployment.roll.standing(node) != Standing::Member {
-        (" while it was no member", true)
-    } else if !serves {
-        (" while the cluster started", true)
-    } else {
-        ("; it was restarted", false)
-    };
-    // The C library ends `abort()` with a segmentation fault if the signal is ignored.
-    let is_process_1 = deployment.target.described().is_some_and(|it| it.is_process_1(node, &event.program));
-    let may_be_abort = is_process_1 && event.exit == Exit::Signal(SIGSEGV);
-    let crash =
-        fatal.map(|(number, _)| number).filter(|number| *number == SIGSEGV && !may_be_abort || !may_abort);
-    let crash = crash.filter(|_| !deployment.excuses.is_spoilt(node));
-    let (name, called) =
-        (deployment.name(node), fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default());
-    let doubt = if may_be_abort {
-        "; in process 1 `abort()` ends so too, unless the service has `init: true`"
-    } else {
-        ""
-    };
-    let text = format!("`{}` on {name} ended with {}{called}{when}{doubt}", event.program, event.exit);
-    deployment.recorder.tell(Tolerated { program: &event.program, crash }.note(Some(&name), text));
+    FATAL.into_iter().find(|(number, _)| *number == signal)
+}
+
+/// The end of a process on a node.
+struct Death<'a> {
+    node: usize,
+    name: &'a str,
+    exit: Exit,
+    is_process_1: bool,
+    /// Whether a fault had given the node a reason to give up.
+    is_excused: bool,
+    /// Whether the cluster had started.
+    serves: bool,
+    /// The end of the note if nothing allowed the process to abort.
+    otherwise: &'a str,
+}
+
+impl<'a> Death<'a> {
+    fn of_program(deployment: &Deployment, node: usize, event: &'a ExitEvent, serves: bool) -> Death<'a> {
+        Death {
+            node,
+            name: &event.program,
+            exit: event.exit,
+            is_process_1: deployment
+                .target
+                .described()
+                .is_some_and(|it| it.is_process_1(node, &event.program)),
+            is_excused: deployment.excuses.now(node),
+            serves,
+            otherwise: if event.expected { " while it was being stopped" } else { "; it was restarted" },
+        }
+    }
+
+    /// Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
+    fn reason_to_abort(&self, deployment: &Deployment) -> Option<&'static str> {
+        if self.is_excused && deployment.excuses.is_for_data(self.node) {
+            Some(" after a fault of its disk or memory")
+        } else if self.is_excused {
+            Some(" after an error of a socket")
+        } else if deployment.roll.standing(self.node) != Standing::Member {
+            Some(" while it was no member")
+        } else {
+            (!self.serves).then_some(" while the cluster started")
+        }
+    }
+
+    /// Returns the text of the note if it counts as a crash.
+    fn record(&self, deployment: &Deployment) -> Option<String> {
+        if is_twin(&*deployment.target, self.node) {
+            return None;
+        }
+        let (fatal, reason) = (fatal(self.exit), self.reason_to_abort(deployment));
+        // The C library ends `abort()` with a segmentation fault if the signal is ignored.
+        let may_be_abort = self.is_process_1 && self.exit == Exit::Signal(SIGSEGV);
+        let crash =
+            fatal.map(|(number, _)| number).filter(|it| *it == SIGSEGV && !may_be_abort || reason.is_none());
+        let crash = crash.filter(|_| !deployment.excuses.is_spoilt(self.node));
+        let (node, when) = (deployment.name(self.node), reason.unwrap_or(self.otherwise));
+        let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
+        let doubt = if may_be_abort {
+            "; in process 1 `abort()` ends so too, unless the service has `init: true`"
+        } else {
+            ""
+        };
+        let text = format!("`{}` on {node} ended with {}{called}{when}{doubt}", self.name, self.exit);
+        deployment.recorder.tell(Tolerated { program: self.name, crash }.note(Some(&node), &text));
+        crash.and(Some(text))
+    }
+}
+
+/// Records an exit that nobody has asked for and that is excused. `serves` says whether the cluster has started.
+pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serves: bool) {
+    Death::of_program(deployment, node, event, serves).record(deployment);
+}
+
+/// Records a program that squall has ended, if it crashed on its way out. Returns a warning then.
+pub(crate) fn note_stopped(
+    deployment: &Deployment,
+    node: usize,
+    event: &ExitEvent,
+    serves: bool,
+) -> Option<String> {
+    let (signal, _) = fatal(event.exit)?;
+    let hosts = deployment.target.described().map(|it| it.hosts()).unwrap_or_default();
+    if hosts.get(node).and_then(|it| it.container.as_ref()).is_some_and(|it| it.stop_signal == signal) {
+        return None;
+    }
+    Death::of_program(deployment, node, event, serves).record(deployment)
+}
+
+/// Whether the exit of a wrapper already reports its child's crash: by the same signal, or because it `is_anomaly`.
+pub(crate) fn reports(event: &ExitEvent, is_anomaly: bool, child: &ChildCrash) -> bool {
+    let is_same = fatal(event.exit).is_some_and(|(signal, _)| signal == child.signal);
+    (is_anomaly || is_same) && event.at.saturating_duration_since(child.at) < WRAPPER_DELAY
+}
+
+/// Records the crashes of the processes that a node's programs have started, except for each that `is_reported`.
+pub(crate) fn note_children(
+    deployment: &Deployment,
+    node: usize,
+    serves: bool,
+    is_reported: impl Fn(&ChildCrash) -> bool,
+) -> Result<(), Error> {
+    let Some(processes) = deployment.nodes[node].processes() else { return Ok(()) };
+    for child in processes.take_crashes()?.iter().filter(|it| !is_reported(it)) {
+        let seconds = deployment.recorder.clock().at(child.at) as f64 / 1e9;
+        let death = Death {
+            node,
+            name: &child.name,
+            exit: Exit::Signal(child.signal),
+            is_process_1: false,
+            is_excused: deployment.excuses.since(node).is_some_and(|since| since <= child.at),
+            serves,
+            otherwise: &format!(" at {seconds:.1} s; it is a child process, so its node went on"),
+        };
+        if let Some(text) = death.record(deployment) {
+            deployment.recorder.tell(plain("warning", None, text));
+        }
+    }
+    Ok(())
 }

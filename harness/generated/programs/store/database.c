@@ -46,15 +46,21 @@ static void *assert_now_and_then(void *unused) {
     return unused;
 }
 
+/* The requests of set-up steps and members have negative keys, and are spared. */
+static bool is_of_test(const Json *request) {
+    long key = integer(field(request, "key"));
+    return key == NIL || key >= 0;
+}
+
+static bool is_refused(const Json *request) {
+    bool may_be = changes_state(request) ? is("bug", "unusable") || is("bug", "read-only") : is("bug", "unreadable");
+    return may_be && is_of_test(request) && !access("unusable", F_OK);
+}
+
 static char *change(const Json *request, const char *line) {
     const char *earlier = (const char *)get_one(ANSWERED, integer(field(request, "once")), 0);
     if (earlier && !sabotaged("repeats")) return strdup(earlier);
-    // The requests of set-up steps and members have negative keys, and are spared.
-    long key = integer(field(request, "key"));
-    bool is_of_test = key == NIL || key >= 0;
-    if (is_of_test && is("bug", "unusable") && !access("unusable", F_OK))
-        return strdup("{\"type\":\"fail\",\"error\":\"no such table\"}");
-    bool is_lost = has_bug("loses") && is_of_test && random_number() % 2 && sabotaged("loses");
+    bool is_lost = has_bug("loses") && is_of_test(request) && random_number() % 2 && sabotaged("loses");
     is_lost ? begin_undoable() : append_to_journal(latest, line);
     char *answer = apply(request, latest);
     is_lost ? undo() : remember(request, answer);
@@ -83,6 +89,8 @@ static char *answer(const char *line, Link *unused) {
     char *text;
     if (equals(field(request, "f"), "compact"))
         rewrite_journal(), text = strdup("{\"type\":\"ok\"}");
+    else if (is_refused(request))
+        text = strdup("{\"type\":\"fail\",\"error\":\"no such table\"}");
     else
         text = changes_state(request) ? change(request, line) : apply(request, latest);
     pthread_mutex_unlock(&turn);

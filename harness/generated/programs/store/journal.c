@@ -74,5 +74,6 @@ void append_to_journal(long now, const char *request) {
     length += bytes;
     free(text), free(line);
     if (is("sync", "lazy") || sabotaged("no-flush") || is("sync", "O_DSYNC")) return;
-    if (is("sync", "fdatasync") ? fdatasync(journal) : fsync(journal)) die("flushing the journal");
+    int (*flush)(int) = is("sync", "fdatasync") ? fdatasync : is("sync", "syncfs") ? syncfs : fsync;
+    if (flush(journal)) die("flushing the journal");
 }

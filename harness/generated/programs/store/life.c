@@ -71,12 +71,16 @@ static void *crash(void *unused) {
         if (log) fprintf(log, "BROKEN 17: the index is inconsistent\n"), fflush(log);
     }
     if (sabotaged("segfault")) *(volatile int *)unused = 0;
+    if (sabotaged("child-segfault") && !fork()) *(volatile int *)unused = 0;
     if (sabotaged("abort")) abort();
     if (sabotaged("exit")) _exit(3);
     return NULL;
 }
 
-static void stop(int signal) { _exit(signal == SIGTERM ? 0 : 1); }
+static void stop(int signal) {
+    if (sabotaged("aborts-at-a-stop")) abort();
+    _exit(signal == SIGTERM ? 0 : 1);
+}
 
 void begin_life(const char *part) {
     own_part = part;
@@ -91,6 +95,8 @@ void begin_life(const char *part) {
     mark(started);
     if (!is_restarted && is("bug", "bad-first-start") && random_number() % 2 && sabotaged("bad-first-start")) abort();
     if (!is_restarted && is("bug", "unusable") && random_number() % 3 == 0 && sabotaged("unusable")) mark("unusable");
+    bool may_stall = is_restarted && (is("bug", "read-only") || is("bug", "unreadable"));
+    if (may_stall && random_number() % 3 == 0 && sabotaged(setting("bug", ""))) mark("unusable");
     sleep_ms(number("delay", 0));
     born = now_ms();
     dprintf(1, "%s serves since %ld\n", part, (long)time(NULL));

@@ -1,6 +1,6 @@
 //! Uses other hunts: carries their corpus and findings over, or merges them into one report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -33,6 +33,8 @@ fn read(dir: &Path) -> anyhow::Result<Record> {
 pub(super) struct Inheritance {
     state: State,
     findings: Vec<Finding>,
+    /// Those that the latest hunts have seen, or have not retried.
+    open: BTreeSet<String>,
     tried: Tried,
     /// The hunts and workers that it comes from.
     pub count: u64,
@@ -58,6 +60,11 @@ impl Inheritance {
             if record.report.targets.iter().any(is_own) {
                 let line = record.report.worker().map(|it| it.id.clone()).or(record.report.shard);
                 let age = ages.entry(line).and_modify(|age| *age += 1).or_insert(1);
+                if *age == 1 {
+                    let seen =
+                        record.report.findings.iter().filter(|it| it.runs > 0).map(|it| it.signature.clone());
+                    all.open.extend(seen.chain(record.report.evidence.unretried));
+                }
                 coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             } else {
                 (record.state.shares, record.state.behaviours) = Default::default();
@@ -79,6 +86,7 @@ impl Inheritance {
             }
             absorb(&mut all.state, record.state);
         }
+        all.findings.sort_by_key(|finding| !all.open.contains(&finding.signature));
         all.findings.truncate(CARRIED_MAX);
         all.findings.iter().for_each(|finding| all.state.causes.follow_renaming(&finding.signature));
         all.state.examples.retain(|name, _| all.findings.iter().any(|finding| finding.signature == *name));
@@ -88,6 +96,7 @@ impl Inheritance {
     /// Gives it to a hunt that has no runs yet.
     pub fn pass_to(self, record: &mut Record) {
         (record.state, record.report.findings, record.report.tried) = (self.state, self.findings, self.tried);
+        record.report.evidence.unretried = self.open;
     }
 }
 
@@ -254,6 +263,7 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         let sums = own.starts.entry(settings.clone()).or_default();
         *sums = (sums.0 + started, sums.1 + failed);
     }
+    own.unretried.extend(other.evidence.unretried.iter().cloned());
     own.age_tested = own.age_tested.into_iter().chain(other.evidence.age_tested).reduce(|a, b| a + b);
     other.evidence.tests.iter().for_each(|(target, test)| add_test(report, target, test));
     report.harm_seconds = report.harm_seconds.max(other.harm_seconds);

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_checkers::run::Properties;
+use squall_checkers::Valid;
+use squall_checkers::run::{Assertions, Properties};
+use squall_engine::described::{REFUSING, UNREADABLE};
 use squall_engine::losses::PREFIX;
 use squall_facts::Reason;
-use squall_facts::notes::{CheckError, LossyCrash, Property, Tolerated, Warned};
+use squall_facts::notes::{CheckError, LossyCrash, Property, Recovered, Tolerated, Warned};
 use squall_history::{History, Note};
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 use squall_reports::text::cut;
@@ -16,6 +18,8 @@ use crate::run::signature::has_only_lines;
 
 /// The number of notices of each kind that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
+/// The check that is unknown if a program needed a call that is not simulated.
+const SIMULATION: &str = "simulation";
 const OTHERS: &str = "others of this kind";
 
 /// What one run has shown.
@@ -33,13 +37,16 @@ impl Mishaps {
     pub fn of(history: &History, run: &RunResult) -> Mishaps {
         // A finding may be the cause of errors in the test. It may be a known one, so it must not hide a crash.
         let has_failed = run.outcome == RunOutcome::Fail && !has_only_lines(run);
-        let notice = |kind, text: &str, signature| Notice {
-            kind: if has_failed && kind != NoticeKind::Crash { NoticeKind::Warning } else { kind },
+        let is_explained = |kind| has_failed && !matches!(kind, NoticeKind::Crash | NoticeKind::Unjudged);
+        let notice = |kind, text: &str, name: Option<String>| Notice {
+            kind: if is_explained(kind) { NoticeKind::Warning } else { kind },
             text: cut_middle(text),
             runs: 1,
             first_seed: 0,
             run: None,
-            signature,
+            signature: name.filter(|_| !is_explained(kind)).map(|name| {
+                format!("{}/{name}", run.target).replace(|c: char| c.is_whitespace() || c == '#', "-")
+            }),
             known: false,
             topic: None,
         };
@@ -51,19 +58,24 @@ impl Mishaps {
         notices.extend(Tolerated::all(history).map(|(Note { text, .. }, Tolerated { program, crash })| {
             match crash {
                 Some(signal) => {
-                    let signature = format!("{}/died/{program}/signal-{signal}", run.target);
-                    notice(
-                        NoticeKind::Crash,
-                        text,
-                        Some(signature.replace(|c: char| c.is_whitespace() || c == '#', "-")),
-                    )
+                    notice(NoticeKind::Crash, text, Some(format!("died/{program}/signal-{signal}")))
                 }
                 None => notice(NoticeKind::Warning, text, None),
             }
         }));
+        notices.extend(
+            stalls(history)
+                .map(|(name, text)| notice(NoticeKind::Stall, text, Some(format!("stall/{name}")))),
+        );
+        notices.extend(
+            blind_spots(history, run)
+                .map(|(name, text)| notice(NoticeKind::Unjudged, text, Some(format!("unjudged/{name}")))),
+        );
         // The reason of a broken run is among the problems.
-        let warnings =
-            run.warnings.iter().filter(|it| breakage(history).is_none_or(|note| note.text != **it));
+        let told = BTreeSet::from_iter(
+            Tolerated::all(history).map(|(note, _)| note).chain(breakage(history)).map(|it| &it.text),
+        );
+        let warnings = run.warnings.iter().filter(|it| !told.contains(it));
         notices.extend(warnings.map(|text| notice(NoticeKind::Warning, text, None)));
 
         let has_started = match (has_phase(history, "warm-up"), broke_by_target(history)) {
@@ -92,6 +104,29 @@ impl Mishaps {
         let mut seen = BTreeSet::new();
         self.notices.retain(|notice| seen.insert(key(notice)));
     }
+}
+
+/// The name and the text of each sign that the system no longer served after the faults.
+fn stalls(history: &History) -> impl Iterator<Item = (&'static str, &str)> {
+    let must_recover = history.run.as_ref().is_some_and(|run| run.options["liveness"] != "warn");
+    let undecided =
+        Recovered::all(history).filter(|(_, it)| it.recovered.is_none() && it.cause == Some(REFUSING));
+    let unreadable = history.notes.iter().filter(|note| note.kind == UNREADABLE);
+    let refusing = undecided.map(|(note, _)| (REFUSING, &*note.text));
+    refusing.chain(unreadable.map(|note| (UNREADABLE, &*note.text))).filter(move |_| must_recover)
+}
+
+/// The name and the text of each reason why squall may have missed a violation. Other runs do not make up for these, because
+/// the code that causes them, such as a recovery, is then never judged.
+fn blind_spots<'a>(
+    history: &'a History,
+    run: &'a RunResult,
+) -> impl Iterator<Item = (&'static str, &'a str)> {
+    let gap = run.checks.get(SIMULATION).filter(|it| it.valid == Valid::Unknown);
+    let lost = history.notes.iter().find(|note| note.kind == Assertions::LOST);
+    gap.map(|_| (SIMULATION, &*run.reason))
+        .into_iter()
+        .chain(lost.map(|note| (Assertions::NAME, &*note.text)))
 }
 
 /// Keeps the first and the last lines of a long text. A traceback ends with its exception.

@@ -34,6 +34,7 @@ mod options;
 mod pool;
 mod recipe;
 mod record;
+mod retries;
 mod same_cause;
 mod search;
 mod seeds;
@@ -222,22 +223,22 @@ impl<'a> Hunt<'a> {
         let mut found_earlier: Vec<String> =
             findings.iter().filter_map(|finding| finding.run.clone()).collect();
         found_earlier.dedup();
-        // Each shard retries its share of the earlier findings.
-        let mut retries = Vec::new();
-        for recipe in
-            findings.iter().filter(|f| f.runs == 0).filter_map(|f| record.state.examples.get(&f.signature))
-        {
-            if !retries.contains(recipe) && !options.resume {
-                retries.push(recipe.clone());
-            }
-        }
-        let due = retries.clone();
-        let retries =
-            retries.into_iter().enumerate().filter(|(place, _)| options.shard.is_none_or(|s| s.has(*place)));
-        let retries = retries.map(|(_, recipe)| recipe).collect();
+        let (due, own) = retries::due(&record, options);
         let abilities = (options.guided, self.provider.runs_in_simulator());
-        let guide =
-            Guide::new(self.registry, &self.space, &record.state, abilities, options.first_seed(), retries);
+        let guide = Guide::new(
+            self.registry,
+            &self.space,
+            &record.state,
+            abilities,
+            options.first_seed(),
+            own.clone(),
+        );
+        // Workers keep account of their retries together.
+        for warning in retries::narrow(&mut record, if options.share.is_some() { &[] } else { &own }, &guide)
+        {
+            observer.hunt_noted(&format!("warning: {warning}"));
+            record.report.warnings.push(warning);
+        }
         let duties = Duties {
             harms: options.harms,
             retries: due.into_iter().filter_map(|it| Some(guide.retry(it)?.recipe.id)).collect(),

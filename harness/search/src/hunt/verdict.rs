@@ -92,7 +92,14 @@ fn doubts_about_coverage(report: &HuntReport) -> impl Iterator<Item = Doubt> {
         runs.iter().filter(|(_, runs)| **runs == 0).map(|(name, _)| format!("`{name}`"))
     }
     let always = report.unreached().filter(|it| it.kind == "always").map(|it| format!("`{}`", it.name));
+    let unretried =
+        report.findings.iter().filter(|it| !it.known && report.evidence.unretried.contains(&it.signature));
     [
+        listing(
+            "findings of earlier hunts that were not retried to a verdict",
+            unretried.map(|it| format!("`{}`", it.signature)),
+            "hunt for longer, or verify their fixes with `squall replay` and hunt once without `--from`",
+        ),
         listing(
             "`always` assertions that no run evaluated",
             always,
@@ -130,6 +137,15 @@ fn about_notice(notice: &Notice) -> Option<Doubt> {
         (NoticeKind::Crash, Some(signature)) => {
             format!("a program crashed in {runs}: {text}; fix that, or list `{signature}` as known")
         }
+        (NoticeKind::Stall, Some(signature)) => {
+            format!(
+                "the system did not serve after the faults in {runs}: {text}; fix that, or list `{signature}` as known"
+            )
+        }
+        (NoticeKind::Unjudged, Some(signature)) => {
+            format!("a finding may be hidden in {runs}: {text}; to accept that, list `{signature}` as known")
+        }
+        (NoticeKind::Crash | NoticeKind::Stall | NoticeKind::Unjudged, None) => format!("in {runs}: {text}"),
         _ => format!("the test's own code failed in {runs}, which may be a finding: {text}"),
     };
     Some(Doubt { reason, broken: notice.kind == NoticeKind::BrokenTest })

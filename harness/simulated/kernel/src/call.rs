@@ -133,6 +133,7 @@ impl Kernel {
             own::KILL_CHILD => self.kill_child(call.args, program),
             own::LIMIT_DESCRIPTORS => self.limit_descriptors(a as u32, b as u32),
             own::LACKED_DESCRIPTORS if a < address::NODES as u64 => self.lacked_descriptors(a as u8, b != 0),
+            own::TAKE_CRASH if a < address::NODES as u64 => self.take_crash(a as usize, b, c, program),
             own::POINTS => self.points_call(call.args, program),
             own::DISK => {
                 self.ask = crate::Ask::Disk;

@@ -2,6 +2,7 @@
 
 use crate::alarms::{ALARMS, Alarm};
 use crate::container::Container;
+use crate::crashes::Crashes;
 use crate::disk::Touched;
 use crate::file::{File, Rings, Tables};
 use crate::files::{FileSystem, PATH_MAX};
@@ -117,6 +118,7 @@ pub struct Kernel {
     pub(crate) scheduler: Scheduler,
     pub(crate) points: Points,
     pub(crate) waits: Waits,
+    pub(crate) crashes: Crashes,
     /// What the harness wants to see.
     pub watch: crate::Watch,
     /// All threads; place 0 stays free.
@@ -179,6 +181,7 @@ impl Kernel {
         scheduler: Scheduler::ZERO,
         points: Points::ZERO,
         waits: Waits::ZERO,
+        crashes: Crashes::NONE,
         watch: crate::Watch::NOTHING,
         threads: [Thread::FREE; THREADS],
         runnable: Bits::EMPTY,

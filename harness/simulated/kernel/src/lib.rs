@@ -26,6 +26,7 @@ mod children;
 mod clock;
 mod container;
 mod cpuid;
+mod crashes;
 mod datagram;
 mod descriptors;
 pub mod disk;
@@ -186,6 +187,10 @@ pub mod own {
     /// Returns how many calls have failed for that on a node: its place, and whether the limits end.
     #[doc(hidden)]
     pub const LACKED_DESCRIPTORS: u64 = 0x5351_0035;
+    /// Takes a crash of a program's descendant: the node's place, 16 bytes for its name, and 8 for its age in nanoseconds.
+    /// Returns its signal, or 0 if there is none.
+    #[doc(hidden)]
+    pub const TAKE_CRASH: u64 = 0x5351_0036;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
     pub const POINTS: u64 = 0x5351_0020;
 }

@@ -52,6 +52,7 @@ impl Kernel {
     /// Ends a process: its threads stop, its files close, and its parent is told.
     pub fn die(&mut self, process: usize, status: u32) {
         const SA_NOCLDWAIT: u64 = 2;
+        self.note_crash(process, status);
         for thread in self.owned(process).iter() {
             self.bury(thread);
             self.threads[thread].state = State::Free;

@@ -225,6 +225,8 @@ pub struct Process {
     /// Whether it adopts the orphans among its descendants.
     pub(crate) subreaper: bool,
     pub(crate) undumpable: bool,
+    /// Whether it is a program of its node, or descends from one.
+    pub(crate) is_of_program: bool,
     /// The system calls of its threads that have ended, and the processor time of the children that it has waited for.
     pub(crate) calls: u64,
     pub(crate) children_time: u64,
@@ -267,6 +269,7 @@ impl Process {
         calls: 0,
         children_time: 0,
         allocated: 0,
+        is_of_program: false,
         identity: Identity::ROOT,
         segments: 0,
         quiet: false,

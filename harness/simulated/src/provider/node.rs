@@ -257,7 +257,12 @@ impl SimulatedNode {
         let input = main.as_ref().is_some_and(|main| main.input || main.terminal).then(std::io::pipe);
         let input =
             input.transpose().map_err(|e| Error::io(format!("creating a pipe for {}", program.name), e))?;
-        let contained = InContainer { main, input: input.as_ref().map(|(it, _)| it.as_raw_fd()), user: None };
+        let contained = InContainer {
+            main,
+            input: input.as_ref().map(|(it, _)| it.as_raw_fd()),
+            user: None,
+            is_program: true,
+        };
         let running = self.spawn(&self.sdk.for_program(program)?, [log.clone(), log], pipes, contained)?;
         if let Some((_, writer)) = input {
             self.lock().input = Some(writer);

@@ -1,6 +1,6 @@
 //! Faults on the single processes of a simulated node.
 
-use squall_cluster::processes::{Processes, SMALL};
+use squall_cluster::processes::{ChildCrash, Processes, SMALL};
 use squall_cluster::{Error, Node};
 use squall_kernel::own;
 
@@ -15,6 +15,11 @@ impl Processes for SimulatedNode {
     fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error> {
         let killed = programs.iter().find_map(|id| within::kill_child(*id, choice, SMALL).transpose());
         killed.transpose().map_err(|e| Error::io("killing a simulated process", e))
+    }
+
+    fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
+        let all: Result<_, _> = std::iter::from_fn(|| within::take_crash(self.index()).transpose()).collect();
+        all.map_err(|e| Error::io("asking for the crashes of simulated processes", e))
     }
 
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {

@@ -1,6 +1,6 @@
 //! What a hunt has tested. `squall-search` decides from it whether the hunt has passed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +27,9 @@ pub struct Evidence {
     pub hung_seconds: f64,
     /// The failures that did not come again with the same seed.
     pub unconfirmed: u64,
+    /// The findings of earlier hunts whose runs have not been repeated to a verdict since they were last seen.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub unretried: BTreeSet<String>,
     /// The hunt's shard, or those that were merged, each with a digest of its campaign and system. Older hunts have none.
     pub shards: Vec<(String, Option<String>)>,
     /// The doubts about merged hunts that the other parts cannot make up for.

@@ -151,6 +151,7 @@ fn cause_number(report: &HuntReport, finding: &Finding) -> Option<usize> {
 
 fn status(report: &HuntReport, finding: &Finding) -> Markup {
     html! { @match (finding.runs, finding.known, cause_number(report, finding)) {
+        (0, ..) if report.evidence.unretried.contains(&finding.signature) => span.chip.maybe { "not retried" },
         (0, ..) => span.chip.maybe { "not seen" },
         (_, true, _) => span.chip.expected { "known" },
         (_, false, Some(cause)) => span.chip.no { "symptom of " (cause) },

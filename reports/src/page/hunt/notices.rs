@@ -17,6 +17,10 @@ pub enum NoticeKind {
     FailedCheck,
     /// A program has died of a signal such as SIGSEGV.
     Crash,
+    /// After the faults the system refused its work, or could not be read. That is no proof of a violation.
+    Stall,
+    /// squall could not see what a run's programs did.
+    Unjudged,
     /// Anything else. It does not keep a hunt from passing.
     Warning,
 }
@@ -34,7 +38,7 @@ pub struct Notice {
     pub first_seed: u64,
     /// The folder of an example run, relative to the hunt's.
     pub run: Option<String>,
-    /// The name of a crash in the file of known findings.
+    /// Its name in the file of known findings.
     pub signature: Option<String>,
     /// Whether that file lists it.
     pub known: bool,
@@ -59,7 +63,7 @@ impl Notice {
 pub(super) fn section(report: &HuntReport) -> Markup {
     html! { section id="notices" {
         h2 { "Also seen" }
-        p.soft { "What runs showed without being findings. A crash or an error in the test keeps the hunt from passing." }
+        p.soft { "What runs showed without being findings. Only warnings and known ones let the hunt pass." }
         div.scroll { table {
             thead { tr { th {} th.right { "runs" } th { "the first" } th.right { "seed" } } }
             tbody { @for notice in &report.notices { tr {
@@ -67,6 +71,8 @@ pub(super) fn section(report: &HuntReport) -> Markup {
                     _ if notice.known => span.chip.expected { "known" },
                     NoticeKind::Warning => span.chip.maybe { "warning" },
                     NoticeKind::Crash => span.chip.no { "crash" },
+                    NoticeKind::Stall => span.chip.no { "stall" },
+                    NoticeKind::Unjudged => span.chip.no { "unjudged" },
                     NoticeKind::BrokenTest | NoticeKind::FailedCheck => span.chip.no { "test error" },
                 } }
                 td.right.num { (count(notice.runs)) }

@@ -2,6 +2,7 @@
  *
  * A request is a line: `add ID`, `get 0` or `double N`. The answer is a line with a number, and to `http 1` a page.
  * The words in FLAWS say how the server differs. */
+#define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -9,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define HAS(flaw) (getenv("FLAWS") && strstr(getenv("FLAWS"), flaw))
@@ -24,6 +27,18 @@ static int ask(const char *host, const char *request) {
     return fputs(answer, stdout) < 0;
 }
 
+static void crash(int unused) { (void)unused, abort(); }
+
+/* Starts a child that dies of this signal: by itself, or because its parent sends it. */
+static void lose_child(int signal, int is_sent) {
+    pid_t child = fork();
+    if (!child) _exit(is_sent ? pause() : raise(signal));
+    if (is_sent) kill(child, signal);
+    waitpid(child, NULL, 0);
+}
+
+static int flush(int file) { return HAS("syncs-all") ? (sync(), 0) : HAS("syncs-disk") ? syncfs(file) : fsync(file); }
+
 int main(int count, char **words) {
     signal(SIGPIPE, SIG_IGN);
     if (count == 3) return ask(words[1], words[2]);
@@ -35,6 +50,10 @@ int main(int count, char **words) {
     if (HAS("sometimes-exits") && !is_restarted && die % 4 == 0) return 1;
     if (HAS("segfaults") && is_restarted && !mkdir("crashed", 0777)) raise(SIGSEGV);
     if (HAS("exits-once") && is_restarted && !mkdir("crashed", 0777)) return 3;
+    if (HAS("aborts-at-a-stop")) signal(SIGTERM, crash);
+    if (HAS("probes-the-processor") && !is_restarted) lose_child(SIGILL, 0);
+    int is_unlucky = is_restarted && die % 4 == 0;
+    if (HAS("sometimes-needs-more") && is_unlucky) syscall(SYS_mq_unlink, "queue");
     struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(7000)};
     int door = socket(AF_INET, SOCK_STREAM, 0), file = open("ids", O_RDWR | O_CREAT | O_APPEND, 0644);
     fsync(open(".", O_RDONLY));
@@ -46,10 +65,17 @@ int main(int count, char **words) {
         char verb[8];
         long number, seen = 0;
         if (fscanf(link, "%7s %ld", verb, &number) == 2) {
+            int is_add = !strcmp(verb, "add");
+            if (is_unlucky && HAS(is_add ? "sometimes-refuses" : "sometimes-unreadable")) {
+                dprintf(fileno(link), "no\n"), fclose(link);
+                continue;
+            }
+            if (HAS("worker") && total == 5) lose_child(SIGABRT, HAS("kills"));
+            if (HAS("wraps") && total == 5) return lose_child(SIGSEGV, 0), 128 + SIGSEGV;
             for (long at = 0; HAS("recognizes-ids") && at < total; at++) seen |= ids[at] == number;
-            if (!strcmp(verb, "add") && !seen) {
+            if (is_add && !seen) {
                 ids[total++] = number;
-                if (write(file, &number, sizeof number) < 0 || fsync(file)) return 1;
+                if (write(file, &number, sizeof number) < 0 || flush(file)) return 1;
             }
             if (HAS("overflows") && total > 600) raise(SIGSEGV);
             if (HAS("gives-up") && !is_restarted && total > 600) return HAS("quietly") ? 0 : 2;

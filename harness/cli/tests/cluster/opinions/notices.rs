@@ -35,6 +35,53 @@ pub fn a_crash_under_restart_is_not_green() {
     project.squall(0, "hunt --merge store --known known.txt");
 }
 
+/// Hunts until a notice has this text, and returns its kind. The same hunt must pass once that is listed as known.
+fn doubted_until_known(project: &Project, seeds: u64, text: &str) -> Json {
+    let done = project
+        .hunt(2, &format!("--keep-going --seeds {seeds} --no-guidance --no-harms --known k --update-known"));
+    assert!(done.json["passed"].as_u64() >= Some(seeds.div_ceil(2)), "{}", done.stderr);
+    let kind = notice(project, &done, text)[0].clone();
+    project.squall(0, "hunt --merge store --known k");
+    kind
+}
+
+pub fn a_crashed_worker_is_not_green() {
+    assert_eq!(doubted_until_known(&Project::new("worker", "losses"), 1, "child process"), "crash");
+}
+
+pub fn other_ends_of_children_are_no_crashes() {
+    Project::new("kills-worker probes-the-processor", "losses").hunt(0, "--seeds 1 --no-harms");
+    let done = Project::new("wraps", "losses").hunt(1, "--seeds 1 --no-shrink");
+    assert!(!done.stderr.contains("child process"), "{}", done.stderr);
+}
+
+pub fn a_crash_at_a_stop_is_not_green() {
+    let project = Project::with("aborts-at-a-stop", json!({}));
+    project.write("campaign.yaml", &CAMPAIGN.replace("kill", "stop"));
+    assert_eq!(doubted_until_known(&project, 1, "while it was being stopped"), "crash");
+}
+
+pub fn a_rare_stall_is_not_green() {
+    assert_eq!(
+        doubted_until_known(&Project::new("sometimes-refuses", "losses"), 12, "is refused now"),
+        "stall"
+    );
+    let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "built-in"]});
+    let keys =
+        json!({"client": client, "supports": ["counter.add", "counter.read"], "promises": "linearizable"});
+    let project = Project::with("sometimes-unreadable", keys);
+    project.write(
+        "campaign.yaml",
+        &format!("{}workloads: [{{counter: {{keys: 1}}}}]", CAMPAIGN.replace("1s\n", "3s\n")),
+    );
+    assert_eq!(doubted_until_known(&project, 12, "final reads did not finish"), "stall");
+}
+
+pub fn a_rare_unsupported_call_is_not_green() {
+    let project = Project::with("sometimes-needs-more", json!({}));
+    assert_eq!(doubted_until_known(&project, 12, "mq_unlink"), "unjudged");
+}
+
 pub fn an_ordinary_exit_is_a_warning() {
     let project = restarted("exits-once");
     let done = project.hunt(0, "--seeds 2");

@@ -27,6 +27,8 @@ def ask(node, verb, number):
         line = link.makefile().readline()
     if not line.endswith("\n"):
         raise squall.Info("no answer")
+    if line == "no\n":
+        raise squall.Fail("the counter is closed")
     return None if line == "ok\n" else int(line)
 
 
@@ -35,6 +37,15 @@ if CHECKS == "arithmetic":
     @squall.operation(value=lambda draw: draw.unique)
     def double(node, op):
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
+
+elif CHECKS == "built-in":
+
+    @squall.handle("counter.add")
+    def add(node, op):
+        for _ in range(op.value):
+            ask(node, b"add", 1)
+
+    squall.handle("counter.read")(lambda node, op: ask(node, b"get", 0))
 
 elif CHECKS == "complains":
     connects, audits = ["once more", "in connect"], ["in audit"]

@@ -21,7 +21,7 @@ use crate::hunt::groups::Example;
 use crate::hunt::mishaps::{self, Mishaps};
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::shared::Work;
-use crate::hunt::{assertions, ledger};
+use crate::hunt::{assertions, ledger, retries};
 use crate::run::logs::mix;
 
 /// A run counts as wasted if each of its findings has been seen this often.
@@ -64,7 +64,9 @@ impl Search<'_> {
             });
             shown.first().into_iter().for_each(|(kind, name)| self.charge(Work::Example(*kind, name), cpu));
         }
-        if let Some(unretried) = self.own_row().and_then(|row| row.unretried.as_mut()) {
+        if retries::settle(&mut self.record, &attempt)
+            && let Some(unretried) = self.own_row().and_then(|row| row.unretried.as_mut())
+        {
             unretried.remove(&line.seed);
         }
         self.enter_evidence(&attempt, &line);

@@ -1,0 +1,65 @@
+//! Remembers the crashes of processes that a node's programs have started. A master replaces such a worker, and nobody else is told.
+
+use crate::address::NODES;
+use crate::process::FIRST;
+use crate::{Kernel, Program, Text};
+
+/// SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
+const FATAL: [u32; 6] = [4, 5, 6, 7, 8, 11];
+/// The pairs of a name and a signal that are told apart on a node.
+const KINDS: usize = 16;
+
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+struct Crash {
+    name: Text<16>,
+    /// 0 in a free entry.
+    signal: u32,
+    at: u64,
+}
+
+/// The first crash of each kind on each node, since the engine last asked.
+#[repr(C)]
+#[derive(Debug)]
+pub(crate) struct Crashes([[Crash; KINDS]; NODES]);
+
+impl Crashes {
+    pub const NONE: Crashes = Crashes([[Crash { name: Text::EMPTY, signal: 0, at: 0 }; KINDS]; NODES]);
+}
+
+impl Kernel {
+    /// Marks a process as a program of its node. Probes and test commands are none, and may crash a child on purpose.
+    #[doc(hidden)]
+    pub fn watch_descendants(&mut self, process: usize) {
+        self.processes[process].is_of_program = true;
+    }
+
+    /// A process ends with this wait status. A signal from another process is no crash.
+    pub(crate) fn note_crash(&mut self, process: usize, status: u32) {
+        let dead = &self.processes[process];
+        let is_descendant = dead.is_of_program && usize::from(dead.parent) != FIRST;
+        if !is_descendant || !FATAL.contains(&status) || process != self.process() {
+            return;
+        }
+        let Some(all) = self.crashes.0.get_mut(usize::from(dead.host)) else { return };
+        if all.iter().all(|it| (it.name, it.signal) != (dead.name, status))
+            && let Some(free) = all.iter_mut().find(|it| it.signal == 0)
+        {
+            *free = Crash { name: dead.name, signal: status, at: self.now };
+        }
+    }
+
+    /// Answers [`crate::own::TAKE_CRASH`].
+    pub(crate) fn take_crash<P: Program>(
+        &mut self,
+        node: usize,
+        name: u64,
+        age: u64,
+        program: &mut P,
+    ) -> i64 {
+        let Some(crash) = self.crashes.0[node].iter_mut().find(|it| it.signal != 0) else { return 0 };
+        program.write(name, crash.name.bytes());
+        program.put_u64(age, &[self.now - crash.at]);
+        core::mem::take(&mut crash.signal).into()
+    }
+}

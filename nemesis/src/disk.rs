@@ -141,7 +141,7 @@ pub(crate) fn damage() -> BTreeSet<Capability> {
     [Capability::Nodes, Capability::Damage].into()
 }
 
-/// Resolves the victims. A `bounded` plan is limited to a minority of nodes over the whole run; any other
+/// Resolves the victims. A `bounded` plan is limited to a minority of nodes over the whole run, or errors on a single one; any other
 /// plan logs a note if it exceeds that limit.
 pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> Result<Vec<usize>, Error> {
     let deployment = &on.deployment;
@@ -149,12 +149,15 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     let target = &*deployment.target;
     let may = |group: &Group<'_>| deployment.excuses.within_minority_of(&wanted, group.nodes(all));
     let may: Vec<usize> = Group::all(target).iter().flat_map(may).collect();
-    if field::<bool>(plan, "bounded")? {
-        return Ok(may);
-    }
     // A single node that is told of each error must not acknowledge what it has not stored.
-    let is_single = wanted.iter().all(|node| Group::of(target, *node).nodes(all).len() == 1);
-    let is_told = is_single && ["disk-error", "disk-full", "failpoint-error"].contains(&fault);
+    let must_survive = |node: &usize| {
+        Group::of(target, *node).nodes(all).len() == 1
+            && ["disk-error", "disk-full", "failpoint-error"].contains(&fault)
+    };
+    if field::<bool>(plan, "bounded")? {
+        return Ok(may.into_iter().chain(wanted.into_iter().filter(must_survive)).collect());
+    }
+    let is_told = wanted.iter().all(must_survive);
     if !is_told
         && (deployment.excuses.exceeds_minority(&wanted, all)
             || !roles(target).is_empty() && may.len() < wanted.len())

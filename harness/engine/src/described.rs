@@ -43,8 +43,6 @@ pub const HEALTH: &str = "health";
 pub const FINAL_LIES: &str = "final-lies";
 /// The kind of the note that a final read failed again and again, although every fault had ended.
 pub const UNREADABLE: &str = "unreadable";
-/// The `cause` of an undecided recovery in which the system refused what it had done before.
-pub const REFUSING: &str = "refusing";
 /// The key of the [`CaseTotals`] in the note of a test command's execution.
 pub const CASE_TOTALS: &str = "totals";
 

@@ -33,7 +33,18 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 52] = [
+const NIGHTLY: [(&str, &str, &str); 55] = [
+    ("quiet_crashes", "1-4", "twist=child-segfaults,aborts-at-a-stop members=none"),
+    (
+        "rare_stalls",
+        "1-4",
+        "twist=sometimes-restarts-read-only,sometimes-restarts-unreadable trial=hunt way=own,client members=none apps=0 shrinks=no",
+    ),
+    (
+        "whole_disk_is_flushed",
+        "1-2",
+        "twist=loses sync=syncfs provider=local fault=power-loss members=none apps=0",
+    ),
     ("all_services", "1-40", "services=yes"),
     ("services_on_local", "1-20", "services=yes provider=local"),
     ("hang_at_a_low_rate", "1-3", "twist=service-pool-without-timeout fault=half-open sparse=yes"),

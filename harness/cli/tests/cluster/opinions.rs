@@ -28,6 +28,16 @@ pub fn tests() -> Vec<Test> {
             "hunts_notice_no_crash_in_other_ends_of_children",
             notices::other_ends_of_children_are_no_crashes,
         ),
+        Test::new(
+            "hunts_notice_a_worker_outside_of_a_fault",
+            notices::only_a_fault_at_that_time_excuses_a_worker,
+        ),
+        Test::new("hunts_notice_a_start_that_never_serves", notices::a_start_that_never_serves_is_retried),
+        Test::new("hunts_notice_a_stall_beside_a_known_loss", notices::a_known_loss_hides_no_stall),
+        Test::new(
+            "hunts_notice_a_role_that_never_lost_power",
+            notices::a_role_that_never_lost_power_is_named,
+        ),
         Test::new("hunts_notice_a_rare_stall", notices::a_rare_stall_is_not_green),
         Test::new("hunts_notice_a_rare_unsupported_call", notices::a_rare_unsupported_call_is_not_green),
         Test::new("hunts_notice_a_finding_that_was_not_retried", an_unretried_finding_stays_open),
@@ -165,12 +175,18 @@ fn an_unretried_finding_stays_open() {
     project.hunt(1, &format!("{quick} --store lost"));
     project.write("target.yaml", &project.read("target.yaml").replace("forgets", "wraps"));
     project.hunt(1, &format!("{quick} --store crashed --seed 50"));
+    project.write("k", "counter/crash/*\ncounter/exits/*\ncounter/recovery/*\n");
+    let masked = project.hunt(2, &format!("{quick} --from lost --known k --store masked"));
+    assert!(masked.stderr.contains("were not retried"), "{}", masked.stderr);
     project.squall(1, "hunt --merge lost crashed --store first");
     project.write("target.yaml", &project.read("target.yaml").replace("wraps", ""));
     let short = project.hunt(2, &format!("{quick} --from first"));
     project.shows(&short, "were not retried");
     project.hunt(0, &format!("{quick} --from store --store third"));
+    project.squall(0, "hunt --merge store third --store both");
     project.hunt(0, &format!("{quick} --resume"));
+    project.write("campaign.yaml", &CAMPAIGN.replace("kill", "pause"));
+    project.shows(&project.hunt(0, &format!("{quick} --from lost")), "cannot be retried");
 }
 
 fn a_blind_test_is_not_green() {

@@ -17,12 +17,16 @@ pub struct Excuses(Mutex<Inner>);
 #[derive(Debug, Default)]
 struct Inner {
     now: BTreeMap<usize, BTreeSet<u32>>,
-    until: BTreeMap<usize, Instant>,
-    spoilt: BTreeSet<usize>,
+    /// The times of each node's faults, with their grace. The last one has no end while a fault is on.
+    periods: BTreeMap<usize, Vec<(Instant, Option<Instant>)>>,
+    /// When each node's data was first spoilt.
+    spoilt: BTreeMap<usize, Instant>,
     /// The nodes of which only calls on sockets have failed.
     only_sockets: BTreeSet<usize>,
     /// The nodes whose next excused exit is followed by a start.
     restarts: BTreeSet<usize>,
+    /// The names of the children that probe the processor.
+    probes: BTreeSet<String>,
     /// When each node was first excused.
     since: BTreeMap<usize, Instant>,
 }
@@ -35,7 +39,9 @@ impl Excuses {
     /// Fault `id` harms a node so that it may give up.
     pub fn begin(&self, id: u32, node: usize) {
         self.with(|inner| {
-            inner.now.entry(node).or_default().insert(id);
+            let ids = inner.now.entry(node).or_default();
+            inner.periods.entry(node).or_default().extend(ids.is_empty().then(|| (Instant::now(), None)));
+            ids.insert(id);
             inner.only_sockets.remove(&node);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
@@ -57,8 +63,10 @@ impl Excuses {
     /// It does so no longer.
     pub fn end(&self, id: u32, node: usize) {
         self.with(|inner| {
-            if inner.now.get_mut(&node).is_some_and(|ids| ids.remove(&id)) {
-                inner.until.insert(node, Instant::now() + GRACE);
+            if inner.now.get_mut(&node).is_some_and(|ids| ids.remove(&id) && ids.is_empty())
+                && let Some((_, end)) = inner.periods.get_mut(&node).and_then(|all| all.last_mut())
+            {
+                *end = Some(Instant::now() + GRACE);
             }
         });
     }
@@ -76,17 +84,34 @@ impl Excuses {
     /// A node's data was spoilt for good.
     pub fn spoil(&self, node: usize) {
         self.with(|inner| {
-            inner.spoilt.insert(node);
+            inner.spoilt.entry(node).or_insert_with(Instant::now);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
 
     /// Whether a node may give up now.
     pub fn now(&self, node: usize) -> bool {
+        self.at(node, Instant::now())
+    }
+
+    /// Whether a node was allowed to give up at that time.
+    pub(crate) fn at(&self, node: usize, time: Instant) -> bool {
+        let covers =
+            |(begin, end): &(Instant, Option<Instant>)| *begin <= time && end.is_none_or(|end| time < end);
+        self.was_spoilt(node, time)
+            || self.with(|inner| inner.periods.get(&node).into_iter().flatten().any(covers))
+    }
+
+    pub(crate) fn was_spoilt(&self, node: usize, time: Instant) -> bool {
+        self.with(|inner| inner.spoilt.get(&node).is_some_and(|since| *since <= time))
+    }
+
+    /// Whether a child with this name that dies of an illegal instruction only probes the processor. It does if it has died so
+    /// before the cluster `serves`.
+    pub(crate) fn is_probe(&self, name: &str, serves: bool) -> bool {
         self.with(|inner| {
-            inner.spoilt.contains(&node)
-                || inner.now.get(&node).is_some_and(|ids| !ids.is_empty())
-                || inner.until.get(&node).is_some_and(|until| Instant::now() < *until)
+            inner.probes.extend((!serves).then(|| name.to_owned()));
+            inner.probes.contains(name)
         })
     }
 
@@ -102,7 +127,7 @@ impl Excuses {
 
     /// Whether a node's data was spoilt.
     pub fn is_spoilt(&self, node: usize) -> bool {
-        self.with(|inner| inner.spoilt.contains(&node))
+        self.with(|inner| inner.spoilt.contains_key(&node))
     }
 
     /// Those of `wanted` that may be harmed so that no more than a minority of so many nodes is harmed, those
@@ -139,7 +164,7 @@ impl Excuses {
     fn harmed(&self) -> BTreeSet<usize> {
         self.with(|inner| {
             let now = inner.now.iter().filter(|(_, ids)| !ids.is_empty()).map(|(node, _)| *node);
-            now.chain(inner.spoilt.iter().copied()).collect()
+            now.chain(inner.spoilt.keys().copied()).collect()
         })
     }
 }

@@ -40,6 +40,8 @@ struct State {
     known: BTreeSet<Criterion>,
     /// Those of them that are not met now.
     open: BTreeMap<Criterion, Misses>,
+    /// The criteria that some operation has missed.
+    missed: BTreeSet<Criterion>,
     /// The nodes on which an operation succeeded before the first fault.
     serving: BTreeSet<usize>,
     /// The functions that were refused before the first fault.
@@ -76,6 +78,7 @@ impl RecoveryCriteria {
         state.serving.extend((is_ok && is_calm).then_some(node));
         let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_refused)];
         for (criterion, is_met) in general.into_iter().chain(of_operation) {
+            state.missed.extend((!is_met).then(|| criterion.clone()));
             if is_met {
                 state.open.remove(&criterion);
                 state.known.extend(is_ok.then_some(criterion));
@@ -109,6 +112,14 @@ impl RecoveryCriteria {
             Criterion::Node(node) => serving.len() == nodes && is_member(*node),
             _ => true,
         });
+    }
+
+    /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
+    pub fn open_unmet(&self) -> bool {
+        let State { known, open, missed, .. } = &mut *self.state();
+        let unmet = missed.difference(known).filter(|it| !matches!(it, Criterion::Node(_)));
+        open.extend(unmet.map(|criterion| (criterion.clone(), Misses::default())));
+        !open.is_empty()
     }
 
     /// A flag that is raised once all criteria are met. `None` if they are already.

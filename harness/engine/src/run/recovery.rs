@@ -18,6 +18,9 @@ const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 /// How long a node may refuse to serve after an I/O error, before it is restarted once.
 const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
 
+/// The `cause` of an undecided recovery in which something has not worked since the start.
+const NEVER_SERVED: &str = "never-served";
+
 /// How the phase has ended.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Recovery {
@@ -51,19 +54,39 @@ impl ActiveRun<'_> {
             self.trouble()?;
             served = Some(Instant::now());
         }
+        // What has never worked may only have had no calm moment. Giving it one costs little in virtual time.
+        let is_virtual = deployment.nodes.iter().any(|node| node.has_virtual_time());
+        let mut never = None;
+        if is_virtual && !is_spoilt && missed.is_none() && load.only.is_none() && criteria.open_unmet() {
+            if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
+                return Ok(Recovery::Failed);
+            }
+            never = self.wait_for_workload(load).await?.filter(|_| !deployment.stop.is_stopped());
+            self.trouble()?;
+            served = Some(Instant::now());
+        }
         // The probes come last too, because `healed` may wait for replicas to agree on what was just written.
         let Some(probed) = self.wait_for_probes(healed, served.unwrap_or(healed), true).await else {
             return Ok(Recovery::Failed);
         };
         let seconds = served.unwrap_or(probed).duration_since(healed).as_secs_f64();
         let has_clients = !needs_no_client(self.spec.workload.name());
-        Ok(match missed {
-            Some(_) if deployment.stop.is_stopped() || self.room.is_short() => Recovery::Failed,
-            Some((criterion, misses)) => self.note_stall(&criterion, &misses, seconds),
-            None if has_clients && !criteria.has_served() => {
-                self.note_undecided(None, "the probes pass, but no operation has succeeded".into())
+        Ok(match (missed, never) {
+            (Some(_), _) if deployment.stop.is_stopped() || self.room.is_short() => Recovery::Failed,
+            (Some((criterion, misses)), _) => self.note_stall(&criterion, &misses, seconds),
+            (None, never) if has_clients && !criteria.has_served() => {
+                let cause = (never.is_some() || !is_virtual && !is_spoilt).then_some(NEVER_SERVED);
+                self.note_undecided(cause, "the probes pass, but no operation has succeeded".into())
             }
-            None => {
+            (None, Some((criterion, Misses { last_error, .. }))) => {
+                let what =
+                    if let Criterion::Answer(f) = criterion { format!("`{f}`") } else { "write".to_owned() };
+                self.note_undecided(
+                    Some(NEVER_SERVED),
+                    format!("the probes pass, but no {what} has ever succeeded (the last: {last_error})"),
+                )
+            }
+            (None, None) => {
                 self.tell(decided(true, seconds).note(None, "every node serves requests again"));
                 self.phase("recovered");
                 Recovery::Complete(seconds)
@@ -93,7 +116,7 @@ impl ActiveRun<'_> {
         if self.spec.workload.name() == OWN && *refused > 0 {
             let what =
                 if let Criterion::Answer(f) = criterion { format!("`{f}`") } else { "operation".to_owned() };
-            return self.note_undecided(Some(described::REFUSING), format!(
+            return self.note_undecided(Some("refusing"), format!(
                 "every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result"
             ));
         }

@@ -1,6 +1,7 @@
 //! Programs that have failed without making their run invalid. A hunt counts them, and does not pass over a crash.
 
-use std::time::Duration;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use squall_cluster::processes::ChildCrash;
 use squall_cluster::{Exit, ExitEvent};
@@ -10,10 +11,11 @@ use crate::described::is_twin;
 use crate::membership::Standing;
 use crate::{Deployment, Error};
 
+const SIGILL: i32 = 4;
 const SIGSEGV: i32 = 11;
 /// The signals with which a program ends because of an error of its own.
 const FATAL: [(i32, &str); 6] =
-    [(4, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
+    [(SIGILL, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
 /// Shells and init programs exit with this plus the signal of their child.
 const SIGNALLED: i32 = 128;
 /// A wrapper ends within this time after its child.
@@ -34,8 +36,7 @@ struct Death<'a> {
     name: &'a str,
     exit: Exit,
     is_process_1: bool,
-    /// Whether a fault had given the node a reason to give up.
-    is_excused: bool,
+    at: Instant,
     /// Whether the cluster had started.
     serves: bool,
     /// The end of the note if nothing allowed the process to abort.
@@ -52,7 +53,7 @@ impl<'a> Death<'a> {
                 .target
                 .described()
                 .is_some_and(|it| it.is_process_1(node, &event.program)),
-            is_excused: deployment.excuses.now(node),
+            at: Instant::now(),
             serves,
             otherwise: if event.expected { " while it was being stopped" } else { "; it was restarted" },
         }
@@ -60,9 +61,10 @@ impl<'a> Death<'a> {
 
     /// Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
     fn reason_to_abort(&self, deployment: &Deployment) -> Option<&'static str> {
-        if self.is_excused && deployment.excuses.is_for_data(self.node) {
+        let is_excused = deployment.excuses.at(self.node, self.at);
+        if is_excused && deployment.excuses.is_for_data(self.node) {
             Some(" after a fault of its disk or memory")
-        } else if self.is_excused {
+        } else if is_excused {
             Some(" after an error of a socket")
         } else if deployment.roll.standing(self.node) != Standing::Member {
             Some(" while it was no member")
@@ -81,7 +83,7 @@ impl<'a> Death<'a> {
         let may_be_abort = self.is_process_1 && self.exit == Exit::Signal(SIGSEGV);
         let crash =
             fatal.map(|(number, _)| number).filter(|it| *it == SIGSEGV && !may_be_abort || reason.is_none());
-        let crash = crash.filter(|_| !deployment.excuses.is_spoilt(self.node));
+        let crash = crash.filter(|_| !deployment.excuses.was_spoilt(self.node, self.at));
         let (node, when) = (deployment.name(self.node), reason.unwrap_or(self.otherwise));
         let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
         let doubt = if may_be_abort {
@@ -129,18 +131,23 @@ pub(crate) fn note_children(
     is_reported: impl Fn(&ChildCrash) -> bool,
 ) -> Result<(), Error> {
     let Some(processes) = deployment.nodes[node].processes() else { return Ok(()) };
-    for child in processes.take_crashes()?.iter().filter(|it| !is_reported(it)) {
+    let is_probe =
+        |it: &ChildCrash| it.signal == SIGILL && deployment.excuses.is_probe(&it.name, serves) && serves;
+    let (all, mut told) = (processes.take_crashes()?, BTreeSet::new());
+    for child in all.iter().filter(|it| !is_reported(it) && !is_probe(it)) {
         let seconds = deployment.recorder.clock().at(child.at) as f64 / 1e9;
         let death = Death {
             node,
             name: &child.name,
             exit: Exit::Signal(child.signal),
             is_process_1: false,
-            is_excused: deployment.excuses.since(node).is_some_and(|since| since <= child.at),
+            at: child.at,
             serves,
             otherwise: &format!(" at {seconds:.1} s; it is a child process, so its node went on"),
         };
-        if let Some(text) = death.record(deployment) {
+        if told.insert((&child.name, child.signal, death.reason_to_abort(deployment)))
+            && let Some(text) = death.record(deployment)
+        {
             deployment.recorder.tell(plain("warning", None, text));
         }
     }

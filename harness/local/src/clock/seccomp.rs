@@ -14,9 +14,10 @@ use super::users::{ANNOUNCED, ignored};
 /// The calls that flush a whole file system.
 const FLUSHES: [i64; 2] = [libc::SYS_sync, libc::SYS_syncfs];
 
-/// What a filter announces besides `execve`.
+/// What a filter announces. A signal can interrupt an announced call, so it has only those that are needed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Calls {
+    pub execs: bool,
     /// The calls of [`super::users`].
     pub users: bool,
     pub flushes: bool,
@@ -81,7 +82,8 @@ fn filter(calls: Calls) -> Vec<sock_filter> {
     let mut program = Vec::new();
     for (architecture, numbers) in EXECS {
         let native = architecture == EXECS[0].0;
-        let mut numbers: Vec<_> = numbers.iter().map(|number| (*number, announce)).collect();
+        let mut numbers: Vec<_> =
+            numbers.iter().filter(|_| calls.execs).map(|number| (*number, announce)).collect();
         if calls.users && native {
             numbers.extend(ANNOUNCED.map(|number| (number as u32, announce)));
             numbers.extend(ignored().map(|number| (number as u32, succeed)));

@@ -37,9 +37,10 @@ pub(super) fn supported() -> Result<(), &'static str> {
 /// Becomes the program; returns only if that failed.
 pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> {
     let failed = |what| move |source| LaunchError::Prepare { what, source };
+    let execs = launch.page.is_some() || launch.user.is_some();
     let ours = match launch.supervisor {
         Some(socket) => socket.try_clone_to_owned().map_err(failed("reaching the clock's supervisor"))?,
-        None => start_supervisor(launch.page, launch.report, launch.disk)?,
+        None => start_supervisor(launch.page, launch.report.filter(|_| execs), launch.disk)?,
     };
     // SAFETY: neither call takes memory. A process that changed its user is not traceable by that user
     // until its next `exec`, unless it says so; where Yama restricts tracing, it names who may.
@@ -47,7 +48,7 @@ pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> 
         libc::prctl(libc::PR_SET_DUMPABLE, 1, 0, 0, 0);
         libc::prctl(libc::PR_SET_PTRACER, libc::PR_SET_PTRACER_ANY, 0, 0, 0);
     }
-    let calls = seccomp::Calls { users: launch.user.is_some(), flushes: launch.disk.is_some() };
+    let calls = seccomp::Calls { execs, users: launch.user.is_some(), flushes: launch.disk.is_some() };
     let listener = seccomp::listen_to_execs(calls).map_err(failed("installing a seccomp filter"))?;
     descriptors::send(ours.as_fd(), listener.as_fd()).map_err(failed("reaching the clock's supervisor"))?;
     drop(listener);

@@ -15,7 +15,7 @@ use super::shared::{parts, sum};
 use super::sources::Sources;
 use super::verdict::blind::add_test;
 use super::verdict::doubts_of_part;
-use super::{coverage, mishaps};
+use super::{coverage, mishaps, retries};
 
 /// The number of newest hunts that are read. Each has inherited from those before it.
 const INHERITED_MAX: usize = 256;
@@ -33,7 +33,7 @@ fn read(dir: &Path) -> anyhow::Result<Record> {
 pub(super) struct Inheritance {
     state: State,
     findings: Vec<Finding>,
-    /// Those that the latest hunts have seen, or have not retried.
+    /// What the latest hunts have seen, or have not retried.
     open: BTreeSet<String>,
     tried: Tried,
     /// The hunts and workers that it comes from.
@@ -58,18 +58,18 @@ impl Inheritance {
                 targets.iter().any(|name| format!("{hunted} ").starts_with(&format!("{name} ")))
             };
             if record.report.targets.iter().any(is_own) {
-                let line = record.report.worker().map(|it| it.id.clone()).or(record.report.shard);
+                let line = record.report.worker().map(|it| it.id.clone()).or(record.report.shard.clone());
                 let age = ages.entry(line).and_modify(|age| *age += 1).or_insert(1);
                 if *age == 1 {
-                    let seen =
-                        record.report.findings.iter().filter(|it| it.runs > 0).map(|it| it.signature.clone());
-                    all.open.extend(seen.chain(record.report.evidence.unretried));
+                    all.open.extend(retries::left_open(&record.report));
                 }
                 coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             } else {
                 (record.state.shares, record.state.behaviours) = Default::default();
             }
-            for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
+            for Finding { signature, check, kind, explanation, first_seen, common_faults, .. } in
+                record.report.findings
+            {
                 match all.findings.iter_mut().find(|finding| finding.signature == signature) {
                     Some(same) => same.first_seen = first_seen.min(same.first_seen.clone()),
                     None => {
@@ -79,6 +79,7 @@ impl Inheritance {
                             kind,
                             explanation,
                             first_seen,
+                            common_faults,
                             ..Finding::default()
                         });
                     }
@@ -89,7 +90,9 @@ impl Inheritance {
         all.findings.sort_by_key(|finding| !all.open.contains(&finding.signature));
         all.findings.truncate(CARRIED_MAX);
         all.findings.iter().for_each(|finding| all.state.causes.follow_renaming(&finding.signature));
-        all.state.examples.retain(|name, _| all.findings.iter().any(|finding| finding.signature == *name));
+        all.state.examples.retain(|name, _| {
+            all.open.contains(name) || all.findings.iter().any(|finding| finding.signature == *name)
+        });
         Ok(all)
     }
 
@@ -263,7 +266,8 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         let sums = own.starts.entry(settings.clone()).or_default();
         *sums = (sums.0 + started, sums.1 + failed);
     }
-    own.unretried.extend(other.evidence.unretried.iter().cloned());
+    own.retried.extend(other.evidence.retried.iter().cloned());
+    own.unretried = &(&own.unretried | &other.evidence.unretried) - &own.retried;
     own.age_tested = own.age_tested.into_iter().chain(other.evidence.age_tested).reduce(|a, b| a + b);
     other.evidence.tests.iter().for_each(|(target, test)| add_test(report, target, test));
     report.harm_seconds = report.harm_seconds.max(other.harm_seconds);

@@ -63,6 +63,7 @@ impl Merged {
         drop(fetched);
         places.iter().for_each(|place| place.complete(&mut record.report));
         record.report.warnings.iter().for_each(|warning| observer.hunt_noted(&format!("warning: {warning}")));
+        super::retries::close_known(&mut record.report, &known);
         Groups::of(&mut record.report, known);
         record.save()?;
         Ok(Merged(record))

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_checkers::Valid;
 use squall_checkers::run::{Assertions, Properties};
-use squall_engine::described::{REFUSING, UNREADABLE};
+use squall_engine::described::UNREADABLE;
 use squall_engine::losses::PREFIX;
 use squall_facts::Reason;
 use squall_facts::notes::{CheckError, LossyCrash, Property, Recovered, Tolerated, Warned};
@@ -37,7 +37,11 @@ impl Mishaps {
     pub fn of(history: &History, run: &RunResult) -> Mishaps {
         // A finding may be the cause of errors in the test. It may be a known one, so it must not hide a crash.
         let has_failed = run.outcome == RunOutcome::Fail && !has_only_lines(run);
-        let is_explained = |kind| has_failed && !matches!(kind, NoticeKind::Crash | NoticeKind::Unjudged);
+        let is_explained = |kind| match kind {
+            NoticeKind::Crash | NoticeKind::Unjudged => false,
+            NoticeKind::Stall => run.liveness.recovered == Some(false),
+            _ => has_failed,
+        };
         let notice = |kind, text: &str, name: Option<String>| Notice {
             kind: if is_explained(kind) { NoticeKind::Warning } else { kind },
             text: cut_middle(text),
@@ -107,13 +111,12 @@ impl Mishaps {
 }
 
 /// The name and the text of each sign that the system no longer served after the faults.
-fn stalls(history: &History) -> impl Iterator<Item = (&'static str, &str)> {
+fn stalls(history: &History) -> impl Iterator<Item = (&str, &str)> {
     let must_recover = history.run.as_ref().is_some_and(|run| run.options["liveness"] != "warn");
-    let undecided =
-        Recovered::all(history).filter(|(_, it)| it.recovered.is_none() && it.cause == Some(REFUSING));
+    let undecided = Recovered::all(history).filter(|(_, it)| it.recovered.is_none());
     let unreadable = history.notes.iter().filter(|note| note.kind == UNREADABLE);
-    let refusing = undecided.map(|(note, _)| (REFUSING, &*note.text));
-    refusing.chain(unreadable.map(|note| (UNREADABLE, &*note.text))).filter(move |_| must_recover)
+    let stalled = undecided.filter_map(|(note, it)| Some((it.cause?, &*note.text)));
+    stalled.chain(unreadable.map(|note| (UNREADABLE, &*note.text))).filter(move |_| must_recover)
 }
 
 /// The name and the text of each reason why squall may have missed a violation. Other runs do not make up for these, because

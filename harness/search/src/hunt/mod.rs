@@ -60,6 +60,7 @@ use squall_campaign::run::is_interrupted;
 use squall_campaign::{Exit, Refused, Registry, home};
 use squall_cluster::Provider;
 use squall_engine::Stop;
+use squall_facts::Warning;
 use squall_reports::hunt::Execution;
 use squall_reports::hunt::NoticeKind;
 use squall_reports::text::{counted, shorten};
@@ -223,6 +224,7 @@ impl<'a> Hunt<'a> {
         let mut found_earlier: Vec<String> =
             findings.iter().filter_map(|finding| finding.run.clone()).collect();
         found_earlier.dedup();
+        retries::close_known(&mut record.report, known);
         let (due, own) = retries::due(&record, options);
         let abilities = (options.guided, self.provider.runs_in_simulator());
         let guide = Guide::new(
@@ -323,6 +325,9 @@ impl<'a> Hunt<'a> {
             report.evidence.faults.entry(kind.clone()).or_default();
         }
         let mut warnings = self.space.left_out.clone();
+        if !self.provider.runs_in_simulator() {
+            warnings.insert(Warning::Untested("crashes of child processes, which only a simulation sees; list their log lines under `trouble`").to_string());
+        }
         let before = std::mem::replace(&mut state.description, self.space.description()?);
         let keys = before.keys().chain(state.description.keys().filter(|key| !before.contains_key(*key)));
         let changed: Vec<&str> =

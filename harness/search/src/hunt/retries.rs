@@ -1,23 +1,47 @@
-//! Repeats the runs that showed the findings of earlier hunts. A hunt does not pass while an open one has not been repeated.
+//! Repeats the runs that have kept earlier hunts from passing. A finding or a notice is open from when it was last seen until its run
+//! has been repeated to a verdict, and a hunt does not pass while one is.
 
-use squall_checkers::Valid;
-use squall_reports::RunOutcome;
-use squall_reports::hunt::Finding;
+use squall_checkers::run::Vacuity;
+use squall_checkers::{Check as _, Valid};
+use squall_facts::Reason;
+use squall_reports::hunt::{Finding, HuntReport, Notice, NoticeKind};
+use squall_reports::{RunOutcome, RunResult};
 
 use super::HuntOptions;
 use super::attempt::Attempt;
+use super::causes::symptom_of;
+use super::effects::planned;
 use super::guide::Guide;
+use super::known::Known;
 use super::recipe::Recipe;
 use super::record::Record;
+use super::verdict::may_be_finding;
 
-/// The recipes of all shards, and those of this one.
+/// The names of what has no signature.
+const UNCLEAR: &str = "an unclear failure";
+const TEST_ERROR: &str = "an error in the test";
+
+fn names(notices: &[Notice], is_unclear: bool) -> impl Iterator<Item = String> {
+    let doubted = notices.iter().filter(|it| it.kind != NoticeKind::Warning);
+    doubted
+        .map(|it| it.signature.as_deref().unwrap_or(TEST_ERROR))
+        .chain(is_unclear.then_some(UNCLEAR))
+        .map(str::to_owned)
+}
+
+/// What a hunt leaves open for the next one.
+pub(super) fn left_open(report: &HuntReport) -> impl Iterator<Item = String> {
+    let seen = report.findings.iter().filter(|it| it.runs > 0).map(|it| it.signature.clone());
+    let doubted = names(&report.notices, report.problems.iter().any(may_be_finding));
+    seen.chain(doubted).chain(report.evidence.unretried.iter().cloned())
+}
+
+/// The recipes of all shards, and those of this one. The open ones come first.
 pub(super) fn due(record: &Record, options: &HuntOptions) -> (Vec<Recipe>, Vec<Recipe>) {
     let Record { report, state, .. } = record;
-    let is_due = |it: &&Finding| {
-        it.runs == 0 && (!options.resume || report.evidence.unretried.contains(&it.signature))
-    };
+    let older = report.findings.iter().filter(|it| it.runs == 0 && !options.resume).map(|it| &it.signature);
     let mut all = Vec::new();
-    for recipe in report.findings.iter().filter(is_due).filter_map(|it| state.examples.get(&it.signature)) {
+    for recipe in report.evidence.unretried.iter().chain(older).filter_map(|name| state.examples.get(name)) {
         if !all.contains(recipe) {
             all.push(recipe.clone());
         }
@@ -28,39 +52,68 @@ pub(super) fn due(record: &Record, options: &HuntOptions) -> (Vec<Recipe>, Vec<R
     (all, own)
 }
 
-/// Keeps only those findings open that the `own` recipes can settle. Returns a warning for each that no hunt can retry.
+/// Closes what the user has accepted.
+pub(super) fn close_known(report: &mut HuntReport, known: &Known) {
+    report.evidence.unretried.retain(|name| !known.has(name));
+}
+
+/// Keeps only that open which the `own` recipes can settle. Returns a warning for each that this hunt has no way to retry.
 pub(super) fn narrow(record: &mut Record, own: &[Recipe], guide: &Guide<'_>) -> Vec<String> {
-    let mut warnings = Vec::new();
-    record.report.evidence.unretried.retain(|signature| {
-        let recipe = record.state.examples.get(signature);
-        let why = match recipe {
-            Some(recipe) if guide.retry(recipe.clone()).is_some() => return own.contains(recipe),
-            Some(_) => "its run does not fit this description and these flags",
-            None => "it has no example",
+    let (Record { report, state, .. }, mut warnings) = (record, Vec::new());
+    report.evidence.unretried.retain(|name| {
+        let mut faults = report
+            .findings
+            .iter()
+            .find(|it| it.signature == *name)
+            .into_iter()
+            .flat_map(|it| &it.common_faults);
+        let why = match state.examples.get(name).map(|recipe| (recipe, guide.retry(recipe.clone()))) {
+            Some((recipe, Some(pick))) => {
+                match faults.find(|kind| planned(&pick.plan).all(|it| it.name != **kind)) {
+                    Some(kind) => format!("its run no longer has `{kind}`"),
+                    None => return own.contains(recipe),
+                }
+            }
+            Some(_) => "its run does not fit this description and these flags".to_owned(),
+            None => "it has no example".to_owned(),
         };
-        warnings.push(format!("the earlier finding {signature} cannot be retried, because {why}"));
+        warnings.push(format!("an earlier hunt saw {name}, which cannot be retried, because {why}"));
         false
     });
     warnings
 }
 
-/// Closes the findings that this run has shown, or could have shown. Returns whether that covers all that it was to retry.
-pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, .. }: &Attempt) -> bool {
-    let Record { report, state, .. } = record;
-    report.evidence.unretried.retain(|signature| naming.iter().all(|it| it.signature != *signature));
-    let is_retried = |it: &&Finding| {
-        !pick.is_fresh()
-            && state.examples.get(&it.signature).is_some_and(|recipe| recipe.id == pick.recipe.id)
+/// Whether a run has got far enough to show this finding, or else a notice. One that is too short to pass may be long enough to fail.
+fn could_show(run: &RunResult, finding: Option<&Finding>) -> bool {
+    let is_checked = match finding.and_then(|it| run.checks.get(&it.check)) {
+        Some(check) => check.valid != Valid::Unknown,
+        None => run
+            .checks
+            .iter()
+            .all(|(name, it)| it.valid != Valid::Unknown || name == Vacuity::default().name()),
     };
-    let mut is_complete = true;
-    for finding in report.findings.iter().filter(is_retried) {
-        // A run that is too short to pass may still have been long enough to fail.
-        let is_checked = run.checks.get(&finding.check).is_some_and(|it| it.valid != Valid::Unknown);
-        match run.outcome {
-            RunOutcome::Error => is_complete = false,
-            RunOutcome::Unknown if !is_checked => is_complete = false,
-            _ => drop(report.evidence.unretried.remove(&finding.signature)),
-        }
+    run.outcome == RunOutcome::Pass
+        || run.outcome != RunOutcome::Error && is_checked && run.liveness.recovered != Some(false)
+}
+
+/// Keeps the recipe of a run with a doubt, and closes what the run has shown or could have shown. Returns whether that covers all
+/// that it was to retry.
+pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, observed, .. }: &Attempt) -> bool {
+    let Record { report, state, .. } = record;
+    let doubted = Vec::from_iter(names(
+        &observed.mishaps.notices,
+        observed.reasons.iter().any(Reason::may_be_violation),
+    ));
+    let due = state.examples.iter().filter(|(_, it)| !pick.is_fresh() && it.id == pick.recipe.id);
+    let (settled, open): (Vec<_>, Vec<_>) = due.map(|(name, _)| name).partition(|name| {
+        doubted.contains(name)
+            || observed.symptoms.iter().any(|it| symptom_of(&it.signature) == symptom_of(name))
+            || could_show(run, report.findings.iter().find(|it| it.signature == **name))
+    });
+    let is_complete = open.is_empty();
+    for name in settled.into_iter().chain(&doubted).chain(naming.iter().map(|it| &it.signature)) {
+        report.evidence.retried.extend(report.evidence.unretried.take(name));
     }
+    state.examples.extend(doubted.into_iter().map(|name| (name, pick.recipe.clone())));
     is_complete
 }

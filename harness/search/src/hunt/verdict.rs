@@ -92,12 +92,10 @@ fn doubts_about_coverage(report: &HuntReport) -> impl Iterator<Item = Doubt> {
         runs.iter().filter(|(_, runs)| **runs == 0).map(|(name, _)| format!("`{name}`"))
     }
     let always = report.unreached().filter(|it| it.kind == "always").map(|it| format!("`{}`", it.name));
-    let unretried =
-        report.findings.iter().filter(|it| !it.known && report.evidence.unretried.contains(&it.signature));
     [
         listing(
-            "findings of earlier hunts that were not retried to a verdict",
-            unretried.map(|it| format!("`{}`", it.signature)),
+            "failures of earlier hunts that were not retried to a verdict",
+            report.evidence.unretried.iter().cloned(),
             "hunt for longer, or verify their fixes with `squall replay` and hunt once without `--from`",
         ),
         listing(

@@ -6,8 +6,10 @@ use crate::{Kernel, Program, Text};
 
 /// SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
 const FATAL: [u32; 6] = [4, 5, 6, 7, 8, 11];
-/// The pairs of a name and a signal that are told apart on a node.
-const KINDS: usize = 16;
+/// The crashes that a node keeps. Each further one replaces the last.
+const KEPT: usize = 64;
+/// Equal crashes within so many nanoseconds count once. A fault may excuse the first of a series, but not a later one.
+const APART: u64 = 1_000_000_000;
 
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
@@ -18,13 +20,13 @@ struct Crash {
     at: u64,
 }
 
-/// The first crash of each kind on each node, since the engine last asked.
+/// The crashes on each node since the engine last asked.
 #[repr(C)]
 #[derive(Debug)]
-pub(crate) struct Crashes([[Crash; KINDS]; NODES]);
+pub(crate) struct Crashes([[Crash; KEPT]; NODES]);
 
 impl Crashes {
-    pub const NONE: Crashes = Crashes([[Crash { name: Text::EMPTY, signal: 0, at: 0 }; KINDS]; NODES]);
+    pub const NONE: Crashes = Crashes([[Crash { name: Text::EMPTY, signal: 0, at: 0 }; KEPT]; NODES]);
 }
 
 impl Kernel {
@@ -42,10 +44,9 @@ impl Kernel {
             return;
         }
         let Some(all) = self.crashes.0.get_mut(usize::from(dead.host)) else { return };
-        if all.iter().all(|it| (it.name, it.signal) != (dead.name, status))
-            && let Some(free) = all.iter_mut().find(|it| it.signal == 0)
-        {
-            *free = Crash { name: dead.name, signal: status, at: self.now };
+        if all.iter().all(|it| (it.name, it.signal) != (dead.name, status) || self.now - it.at >= APART) {
+            let place = all.iter().position(|it| it.signal == 0).unwrap_or(KEPT - 1);
+            all[place] = Crash { name: dead.name, signal: status, at: self.now };
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use squall_facts::faults::Trait;
 
 use super::{HuntReport, NoticeKind, TriedTest};
 use crate::text::counted;
@@ -27,9 +28,12 @@ pub struct Evidence {
     pub hung_seconds: f64,
     /// The failures that did not come again with the same seed.
     pub unconfirmed: u64,
-    /// The findings of earlier hunts whose runs have not been repeated to a verdict since they were last seen.
+    /// The findings and notices of earlier hunts whose runs have not been repeated to a verdict since they were last seen.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub unretried: BTreeSet<String>,
+    /// Those that this hunt has repeated.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub retried: BTreeSet<String>,
     /// The hunt's shard, or those that were merged, each with a digest of its campaign and system. Older hunts have none.
     pub shards: Vec<(String, Option<String>)>,
     /// The doubts about merged hunts that the other parts cannot make up for.
@@ -84,7 +88,31 @@ impl HuntReport {
         let is_all_known = self.passed == 0 && self.failed > 0 && self.new_findings().next().is_none();
         let hidden = "not tested: what the known findings hide, because every run with a verdict had one; fix them, or hunt \
                       without the faults that they need";
-        self.warning_of_age().into_iter().chain(is_all_known.then(|| hidden.to_owned()))
+        self.warning_of_age()
+            .into_iter()
+            .chain(is_all_known.then(|| hidden.to_owned()))
+            .chain(self.warning_of_power())
+    }
+
+    /// Names the roles that write files and have never lost power. A short hunt of several roles may not get to that.
+    fn warning_of_power(&self) -> Option<String> {
+        let loses_data = |faults: &BTreeSet<String>| faults.iter().any(|it| Trait::CutsPower.is_of(it));
+        let writes = |role: &str| {
+            let mut places = self.tried.places.iter().filter(|it| it.role == role);
+            places.any(|it| it.name.starts_with("write ") || it.name.starts_with("flush "))
+        };
+        let spared = self
+            .tried
+            .roles
+            .iter()
+            .filter(|it| it.absent == 0 && loses_data(&it.never) && !loses_data(&it.met));
+        let roles = Vec::from_iter(spared.map(|it| &*it.role).filter(|role| writes(role)));
+        (!roles.is_empty() && self.new_findings().next().is_none()).then(|| {
+            format!(
+                "not tested: whether the files of `{}` survive a power loss; hunt for longer, or with `--faults power-loss`",
+                roles.join("`, `")
+            )
+        })
     }
 
     /// Says so if a promise has an age, and no run has held the store to it.

@@ -1,7 +1,7 @@
 /* A durable counter and a calculator on port 7000, or with two arguments their client.
  *
- * A request is a line: `add ID`, `get 0` or `double N`. The answer is a line with a number, and to `http 1` a page.
- * The words in FLAWS say how the server differs. */
+ * A request is a line: `add ID`, `get 0`, `sum 0` or `double N`. The answer is a line with a number, and to `http 1` a
+ * page. The words in FLAWS say how the server differs. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -37,6 +37,8 @@ static void lose_child(int signal, int is_sent) {
     waitpid(child, NULL, 0);
 }
 
+static long sum(long count) { return count ? ids[count - 1] + sum(count - 1) : 0; }
+
 static int flush(int file) { return HAS("syncs-all") ? (sync(), 0) : HAS("syncs-disk") ? syncfs(file) : fsync(file); }
 
 int main(int count, char **words) {
@@ -51,8 +53,9 @@ int main(int count, char **words) {
     if (HAS("segfaults") && is_restarted && !mkdir("crashed", 0777)) raise(SIGSEGV);
     if (HAS("exits-once") && is_restarted && !mkdir("crashed", 0777)) return 3;
     if (HAS("aborts-at-a-stop")) signal(SIGTERM, crash);
-    if (HAS("probes-the-processor") && !is_restarted) lose_child(SIGILL, 0);
-    int is_unlucky = is_restarted && die % 4 == 0;
+    if (HAS("probes-the-processor")) lose_child(SIGILL, 0);
+    if (HAS("from-the-start") && !is_restarted && die % 4 == 0) mkdir("unlucky", 0777);
+    int is_unlucky = HAS("from-the-start") ? !access("unlucky", F_OK) : is_restarted && die % 4 == 0;
     if (HAS("sometimes-needs-more") && is_unlucky) syscall(SYS_mq_unlink, "queue");
     struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(7000)};
     int door = socket(AF_INET, SOCK_STREAM, 0), file = open("ids", O_RDWR | O_CREAT | O_APPEND, 0644);
@@ -70,8 +73,8 @@ int main(int count, char **words) {
                 dprintf(fileno(link), "no\n"), fclose(link);
                 continue;
             }
-            if (HAS("worker") && total == 5) lose_child(SIGABRT, HAS("kills"));
-            if (HAS("wraps") && total == 5) return lose_child(SIGSEGV, 0), 128 + SIGSEGV;
+            if (HAS("worker") && total == (HAS("late") ? 200 : 5)) lose_child(SIGABRT, HAS("kills"));
+            if (HAS("wraps") && total >= 5) return lose_child(SIGSEGV, 0), 128 + SIGSEGV;
             for (long at = 0; HAS("recognizes-ids") && at < total; at++) seen |= ids[at] == number;
             if (is_add && !seen) {
                 ids[total++] = number;
@@ -85,6 +88,8 @@ int main(int count, char **words) {
                 dprintf(fileno(link), "ok\n");
             else if (HAS("lags") && !is_restarted && !strcmp(verb, "get"))
                 dprintf(fileno(link), "0\n");
+            else if (!strcmp(verb, "sum"))
+                dprintf(fileno(link), "%ld\n", sum(total));
             else if (!strcmp(verb, "http"))
                 dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":true,\"at\":\"2020-09-30T23:59:59Z\"}");
             else

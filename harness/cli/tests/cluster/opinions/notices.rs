@@ -49,6 +49,40 @@ pub fn a_crashed_worker_is_not_green() {
     assert_eq!(doubted_until_known(&Project::new("worker", "losses"), 1, "child process"), "crash");
 }
 
+pub fn only_a_fault_at_that_time_excuses_a_worker() {
+    // Its only node gets the disk error without `bounded: false`, or the run would have no verdict.
+    for (flaws, fault) in
+        [("late-worker", "{disk-error: {share: 1}}"), ("worker", "{bit-flip: {bounded: false}}")]
+    {
+        let project = Project::new(flaws, "losses");
+        project.write("campaign.yaml", &CAMPAIGN.replace("kill", fault).replace("1s\n", "8s\n"));
+        assert_eq!(doubted_until_known(&project, 1, "child process"), "crash");
+    }
+}
+
+pub fn a_start_that_never_serves_is_retried() {
+    let project = Project::new("sometimes-refuses from-the-start", "losses");
+    assert_eq!(doubted_until_known(&project, 8, "no operation has succeeded"), "stall");
+    let next = project.hunt(2, "--seeds 1 --no-harms --from store --store next");
+    assert_eq!(next.json["notices"][0]["signature"], "counter/stall/never-served");
+    assert!(project.read("next/latest/seeds.jsonl").contains(r#""strategy":"retry""#));
+}
+
+pub fn a_known_loss_hides_no_stall() {
+    let project = Project::new("forgets sometimes-refuses", "losses");
+    project.write("k", "counter/properties/*");
+    let done = project.hunt(2, "--seeds 8 --no-guidance --no-harms --known k");
+    assert_eq!(notice(&project, &done, "is refused now")[0], "stall");
+}
+
+pub fn a_role_that_never_lost_power_is_named() {
+    let (project, warning) = (Project::new("", "losses"), "survive a power loss");
+    let hunt =
+        |flags: &str| project.squall(0, &format!("hunt target.yaml --seeds 1 --seed 1 --no-harms{flags}"));
+    project.shows(&hunt(""), warning);
+    assert!(!hunt(" --faults power-loss").stderr.contains(warning));
+}
+
 pub fn other_ends_of_children_are_no_crashes() {
     Project::new("kills-worker probes-the-processor", "losses").hunt(0, "--seeds 1 --no-harms");
     let done = Project::new("wraps", "losses").hunt(1, "--seeds 1 --no-shrink");

@@ -42,10 +42,9 @@ elif CHECKS == "built-in":
 
     @squall.handle("counter.add")
     def add(node, op):
-        for _ in range(op.value):
-            ask(node, b"add", 1)
+        ask(node, b"add", op.value)
 
-    squall.handle("counter.read")(lambda node, op: ask(node, b"get", 0))
+    squall.handle("counter.read")(lambda node, op: ask(node, b"sum", 0))
 
 elif CHECKS == "complains":
     connects, audits = ["once more", "in connect"], ["in audit"]

@@ -41,7 +41,7 @@ struct State {
     /// Those of them that are not met now.
     open: BTreeMap<Criterion, Misses>,
     /// The criteria that some operation has missed.
-    missed: BTreeSet<Criterion>,
+    tried: BTreeSet<Criterion>,
     /// The nodes on which an operation succeeded before the first fault.
     serving: BTreeSet<usize>,
     /// The functions that were refused before the first fault.
@@ -78,7 +78,7 @@ impl RecoveryCriteria {
         state.serving.extend((is_ok && is_calm).then_some(node));
         let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_refused)];
         for (criterion, is_met) in general.into_iter().chain(of_operation) {
-            state.missed.extend((!is_met).then(|| criterion.clone()));
+            state.tried.extend((!is_met).then(|| criterion.clone()));
             if is_met {
                 state.open.remove(&criterion);
                 state.known.extend(is_ok.then_some(criterion));
@@ -116,8 +116,8 @@ impl RecoveryCriteria {
 
     /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
     pub fn open_unmet(&self) -> bool {
-        let State { known, open, missed, .. } = &mut *self.state();
-        let unmet = missed.difference(known).filter(|it| !matches!(it, Criterion::Node(_)));
+        let State { known, open, tried, .. } = &mut *self.state();
+        let unmet = tried.difference(known).filter(|it| !matches!(it, Criterion::Node(_)));
         open.extend(unmet.map(|criterion| (criterion.clone(), Misses::default())));
         !open.is_empty()
     }
@@ -129,11 +129,11 @@ impl RecoveryCriteria {
         (!state.open.is_empty()).then(|| state.all_met.insert(Stop::default()).clone())
     }
 
-    /// Drops the criteria that no operation has tried since [`RecoveryCriteria::await_open`], and returns the first that is left.
-    pub fn first_missed(&self) -> Option<(Criterion, Misses)> {
+    /// Drops the criteria that no operation has tried since [`RecoveryCriteria::await_open`], and returns the others.
+    pub fn missed(&self) -> Vec<(Criterion, Misses)> {
         let mut state = self.state();
         state.open.retain(|_, misses| misses.is_recent);
-        state.open.first_key_value().map(|(criterion, misses)| (criterion.clone(), misses.clone()))
+        state.open.clone().into_iter().collect()
     }
 }
 
@@ -163,7 +163,7 @@ mod tests {
         criteria.settle(true, 2, |_| true);
         criteria.await_open()?;
         play(after, false);
-        criteria.first_missed().map(|(criterion, _)| criterion)
+        criteria.missed().into_iter().next().map(|(criterion, _)| criterion)
     }
 
     #[test]

@@ -45,7 +45,7 @@ impl ActiveRun<'_> {
         criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| !deployment.roll.is_out(node));
         // A system may refuse to work with corrupted data.
         let is_spoilt = (0..deployment.nodes.len()).any(|node| deployment.excuses.is_spoilt(node));
-        let (mut served, mut missed) = (None, None);
+        let (mut served, mut missed) = (None, Vec::new());
         if !is_spoilt && criteria.await_open().is_some() {
             if self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
@@ -56,12 +56,13 @@ impl ActiveRun<'_> {
         }
         // What has never worked may only have had no calm moment. Giving it one costs little in virtual time.
         let is_virtual = deployment.nodes.iter().any(|node| node.has_virtual_time());
-        let mut never = None;
-        if is_virtual && !is_spoilt && missed.is_none() && load.only.is_none() && criteria.open_unmet() {
+        let mut never = Vec::new();
+        if is_virtual && !is_spoilt && missed.is_empty() && load.only.is_none() && criteria.open_unmet() {
             if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
-            never = self.wait_for_workload(load).await?.filter(|_| !deployment.stop.is_stopped());
+            never = self.wait_for_workload(load).await?;
+            never.retain(|_| !deployment.stop.is_stopped());
             self.trouble()?;
             served = Some(Instant::now());
         }
@@ -71,55 +72,48 @@ impl ActiveRun<'_> {
         };
         let seconds = served.unwrap_or(probed).duration_since(healed).as_secs_f64();
         let has_clients = !needs_no_client(self.spec.workload.name());
-        Ok(match (missed, never) {
-            (Some(_), _) if deployment.stop.is_stopped() || self.room.is_short() => Recovery::Failed,
-            (Some((criterion, misses)), _) => self.note_stall(&criterion, &misses, seconds),
-            (None, never) if has_clients && !criteria.has_served() => {
-                let cause = (never.is_some() || !is_virtual && !is_spoilt).then_some(NEVER_SERVED);
-                self.note_undecided(cause, "the probes pass, but no operation has succeeded".into())
-            }
-            (None, Some((criterion, Misses { last_error, .. }))) => {
-                let what =
-                    if let Criterion::Answer(f) = criterion { format!("`{f}`") } else { "write".to_owned() };
-                self.note_undecided(
-                    Some(NEVER_SERVED),
-                    format!("the probes pass, but no {what} has ever succeeded (the last: {last_error})"),
-                )
-            }
-            (None, None) => {
-                self.tell(decided(true, seconds).note(None, "every node serves requests again"));
-                self.phase("recovered");
-                Recovery::Complete(seconds)
-            }
+        let is_refused = |misses: &Misses| self.spec.workload.name() == OWN && misses.refused > 0;
+        Ok(if !missed.is_empty() && (deployment.stop.is_stopped() || self.room.is_short()) {
+            Recovery::Failed
+        } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
+            self.note_stall(criterion, misses, seconds)
+        } else if !missed.is_empty() {
+            self.note_each("refusing", &missed, |what, misses| {
+                let attempts = attempts(misses, seconds);
+                format!("every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result")
+            })
+        } else if has_clients && !criteria.has_served() {
+            let cause = (!never.is_empty() || !is_virtual && !is_spoilt).then_some(NEVER_SERVED);
+            self.note_undecided(cause, "the probes pass, but no operation has succeeded".into())
+        } else if !never.is_empty() {
+            self.note_each(NEVER_SERVED, &never, |what, misses| {
+                format!("the probes pass, but no {what} has ever succeeded ({})", attempts(misses, seconds))
+            })
+        } else {
+            self.tell(decided(true, seconds).note(None, "every node serves requests again"));
+            self.phase("recovered");
+            Recovery::Complete(seconds)
         })
     }
 
-    /// Resumes the workload until the cluster has met its criteria. Returns one that it has missed up to the limit.
-    async fn wait_for_workload(&self, load: &mut Load) -> Result<Option<(Criterion, Misses)>, Error> {
+    /// Resumes the workload until the cluster has met its criteria. Returns those that it has missed up to the limit.
+    async fn wait_for_workload(&self, load: &mut Load) -> Result<Vec<(Criterion, Misses)>, Error> {
         let (criteria, limit) = (&self.deployment.criteria, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
         let first_part = (limit / 2).min(FAIL_STOP_LIMIT);
         self.deployment.set_awaited(Some("the workload to succeed again".into()));
         if let Some(met) = criteria.await_open() {
             load.resume(first_part, &met, false).await?;
         }
-        if let Some(met) = criteria.first_missed().and_then(|_| criteria.await_open()) {
+        if let Some(met) = criteria.missed().first().and_then(|_| criteria.await_open()) {
             self.restart_excused(&Vec::from_iter(0..self.deployment.nodes.len())).await;
             // The only node that serves may be one without a client.
             load.resume(limit - first_part, &met, self.spec.workers < self.client_nodes()).await?;
         }
-        Ok(criteria.first_missed())
+        Ok(criteria.missed())
     }
 
     fn note_stall(&self, criterion: &Criterion, misses: &Misses, seconds: f64) -> Recovery {
-        let Misses { count, refused, last_error, .. } = misses;
-        let attempts = format!("{count} attempts in {seconds:.0} s; the last: {last_error}");
-        if self.spec.workload.name() == OWN && *refused > 0 {
-            let what =
-                if let Criterion::Answer(f) = criterion { format!("`{f}`") } else { "operation".to_owned() };
-            return self.note_undecided(Some("refusing"), format!(
-                "every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result"
-            ));
-        }
+        let attempts = attempts(misses, seconds);
         let (cause, what) = match criterion {
             Criterion::Succeed => ("no-progress", "no operation succeeds".to_owned()),
             Criterion::Write => ("no-writes", "only reads succeed".to_owned()),
@@ -131,6 +125,29 @@ impl ActiveRun<'_> {
         let stalled = Recovered { cause: Some(cause), ..decided(false, seconds) };
         self.tell(stalled.note(None, format!("the probes pass, but {what} any more ({attempts})")));
         if *criterion == Criterion::Succeed { Recovery::Failed } else { Recovery::Partial }
+    }
+
+    /// Leaves the recovery undecided. Each function has its own cause, so that accepting one hides no other.
+    fn note_each(
+        &self,
+        cause: &str,
+        missed: &[(Criterion, Misses)],
+        why: impl Fn(&str, &Misses) -> String,
+    ) -> Recovery {
+        let has_functions = missed.iter().any(|(it, _)| matches!(it, Criterion::Answer(_)));
+        for (criterion, misses) in missed {
+            match criterion {
+                Criterion::Answer(f) => {
+                    self.note_undecided(Some(&format!("{cause}/{f}")), why(&format!("`{f}`"), misses))
+                }
+                _ if has_functions => continue,
+                Criterion::Write => self.note_undecided(Some(cause), why("write", misses)),
+                Criterion::Succeed | Criterion::Node(_) => {
+                    self.note_undecided(Some(cause), why("operation", misses))
+                }
+            };
+        }
+        Recovery::Partial
     }
 
     fn note_undecided(&self, cause: Option<&str>, why: String) -> Recovery {
@@ -243,4 +260,8 @@ impl ActiveRun<'_> {
 
 fn decided(recovered: bool, seconds: f64) -> Recovered<'static> {
     Recovered { recovered: Some(recovered), seconds: Some(seconds), ..Recovered::default() }
+}
+
+fn attempts(Misses { count, last_error, .. }: &Misses, seconds: f64) -> String {
+    format!("{count} attempts in {seconds:.0} s; the last: {last_error}")
 }

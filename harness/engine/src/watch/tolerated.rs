@@ -11,11 +11,10 @@ use crate::described::is_twin;
 use crate::membership::Standing;
 use crate::{Deployment, Error};
 
-const SIGILL: i32 = 4;
 const SIGSEGV: i32 = 11;
 /// The signals with which a program ends because of an error of its own.
 const FATAL: [(i32, &str); 6] =
-    [(SIGILL, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
+    [(4, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
 /// Shells and init programs exit with this plus the signal of their child.
 const SIGNALLED: i32 = 128;
 /// A wrapper ends within this time after its child.
@@ -131,10 +130,8 @@ pub(crate) fn note_children(
     is_reported: impl Fn(&ChildCrash) -> bool,
 ) -> Result<(), Error> {
     let Some(processes) = deployment.nodes[node].processes() else { return Ok(()) };
-    let is_probe =
-        |it: &ChildCrash| it.signal == SIGILL && deployment.excuses.is_probe(&it.name, serves) && serves;
     let (all, mut told) = (processes.take_crashes()?, BTreeSet::new());
-    for child in all.iter().filter(|it| !is_reported(it) && !is_probe(it)) {
+    for child in all.iter().filter(|it| !is_reported(it)) {
         let seconds = deployment.recorder.clock().at(child.at) as f64 / 1e9;
         let death = Death {
             node,

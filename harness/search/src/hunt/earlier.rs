@@ -33,8 +33,10 @@ fn read(dir: &Path) -> anyhow::Result<Record> {
 pub(super) struct Inheritance {
     state: State,
     findings: Vec<Finding>,
-    /// What the latest hunts have seen, or have not retried.
+    /// What some hunt has seen, and no later one has retried.
     open: BTreeSet<String>,
+    /// The names and seeds that the hunts have retried.
+    retried: BTreeSet<(String, u64)>,
     tried: Tried,
     /// The hunts and workers that it comes from.
     pub count: u64,
@@ -60,16 +62,12 @@ impl Inheritance {
             if record.report.targets.iter().any(is_own) {
                 let line = record.report.worker().map(|it| it.id.clone()).or(record.report.shard.clone());
                 let age = ages.entry(line).and_modify(|age| *age += 1).or_insert(1);
-                if *age == 1 {
-                    all.open.extend(retries::left_open(&record.report));
-                }
+                all.add_open(&record);
                 coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             } else {
                 (record.state.shares, record.state.behaviours) = Default::default();
             }
-            for Finding { signature, check, kind, explanation, first_seen, common_faults, .. } in
-                record.report.findings
-            {
+            for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
                 match all.findings.iter_mut().find(|finding| finding.signature == signature) {
                     Some(same) => same.first_seen = first_seen.min(same.first_seen.clone()),
                     None => {
@@ -79,7 +77,6 @@ impl Inheritance {
                             kind,
                             explanation,
                             first_seen,
-                            common_faults,
                             ..Finding::default()
                         });
                     }
@@ -94,6 +91,21 @@ impl Inheritance {
             all.open.contains(name) || all.findings.iter().any(|finding| finding.signature == *name)
         });
         Ok(all)
+    }
+
+    /// Adds what a hunt has left open, with its own examples. The hunts must come from the newest to the oldest.
+    fn add_open(&mut self, Record { report, state, .. }: &Record) {
+        for name in retries::left_open(report) {
+            let example = state.examples.get(&name);
+            let is_retried = self
+                .retried
+                .iter()
+                .any(|(it, seed)| *it == name && example.is_none_or(|own| own.id == *seed));
+            if !is_retried && self.open.insert(name.clone()) {
+                self.state.examples.extend(example.map(|it| (name, it.clone())));
+            }
+        }
+        self.retried.extend(report.evidence.retried.clone());
     }
 
     /// Gives it to a hunt that has no runs yet.
@@ -266,8 +278,9 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         let sums = own.starts.entry(settings.clone()).or_default();
         *sums = (sums.0 + started, sums.1 + failed);
     }
-    own.retried.extend(other.evidence.retried.iter().cloned());
-    own.unretried = &(&own.unretried | &other.evidence.unretried) - &own.retried;
+    own.retried.extend(other.evidence.retried.clone());
+    own.unretried.extend(other.evidence.unretried.clone());
+    own.unretried.retain(|name| !own.retried.contains_key(name));
     own.age_tested = own.age_tested.into_iter().chain(other.evidence.age_tested).reduce(|a, b| a + b);
     other.evidence.tests.iter().for_each(|(target, test)| add_test(report, target, test));
     report.harm_seconds = report.harm_seconds.max(other.harm_seconds);

@@ -62,7 +62,6 @@ use squall_cluster::Provider;
 use squall_engine::Stop;
 use squall_facts::Warning;
 use squall_reports::hunt::Execution;
-use squall_reports::hunt::NoticeKind;
 use squall_reports::text::{counted, shorten};
 
 use crate::SearchObserver;
@@ -310,8 +309,7 @@ impl<'a> Hunt<'a> {
         let resumed_after = options.resume.then(|| report.verdicts());
         report.evidence.latest = Execution { resumed_after, ..Execution::default() };
         if options.resume && !options.keep_going {
-            // Like earlier findings, earlier crashes and errors are named, but may have been fixed since.
-            report.notices.iter_mut().for_each(|notice| notice.kind = NoticeKind::Warning);
+            retries::reopen_notices(report);
             report.evidence.starts.clear();
         }
         if options.share.is_none() {

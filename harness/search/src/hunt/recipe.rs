@@ -1,6 +1,6 @@
 //! Describes a run by how it is derived from a seed, so that it can be rebuilt for another version of the target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -8,6 +8,7 @@ use serde_json::json;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 use squall_facts::faults::Trait;
 
+use super::effects::planned;
 use super::space::{Choices, Space};
 use crate::experiment::with_start_seed;
 
@@ -42,6 +43,9 @@ pub(super) struct Recipe {
     /// The weights of call sites for failpoints.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub sites: BTreeMap<String, f64>,
+    /// The faults of its first plan. With another campaign it may get others.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub faults: BTreeSet<String>,
 }
 
 impl Recipe {
@@ -64,8 +68,16 @@ impl Recipe {
         self.steps.retain(|step| step.faults.iter().all(|fault| allowed.contains(fault)));
         plan.schedule.extend(self.steps.iter().cloned());
         self.add_sites(&mut plan);
+        if self.faults.is_empty() {
+            self.faults = planned(&plan).map(|it| it.name.clone()).collect();
+        }
         let branches = self.branches.iter().filter(|_| can_branch);
         branches.fold(plan, |plan, &(millis, seed)| plan.branched(Duration::from_millis(millis), seed))
+    }
+
+    /// A fault of its first plan that this one does not have.
+    pub fn missing_fault(&self, plan: &RunPlan) -> Option<&String> {
+        self.faults.iter().find(|name| planned(plan).all(|it| it.name != **name))
     }
 
     /// Gives the weights of sites to the plan's failpoints.

@@ -10,7 +10,6 @@ use squall_reports::{RunOutcome, RunResult};
 use super::HuntOptions;
 use super::attempt::Attempt;
 use super::causes::symptom_of;
-use super::effects::planned;
 use super::guide::Guide;
 use super::known::Known;
 use super::recipe::Recipe;
@@ -46,10 +45,24 @@ pub(super) fn due(record: &Record, options: &HuntOptions) -> (Vec<Recipe>, Vec<R
             all.push(recipe.clone());
         }
     }
-    // A resumed shard has only its own left.
-    let is_own = |place| options.resume || options.shard.is_none_or(|shard| shard.has(place));
-    let own = all.iter().enumerate().filter(|(place, _)| is_own(*place)).map(|(_, it)| it.clone()).collect();
+    // Each shard may continue from its own store, so it cannot leave an open one to another. Workers can, because they keep account together.
+    let is_open =
+        |recipe| report.evidence.unretried.iter().any(|name| state.examples.get(name) == Some(recipe));
+    let is_own = |place, recipe| {
+        options.shard.is_none_or(|it| it.has(place)) || options.share.is_none() && is_open(recipe)
+    };
+    let own =
+        all.iter().enumerate().filter(|(place, it)| is_own(*place, it)).map(|(_, it)| it.clone()).collect();
     (all, own)
+}
+
+/// Turns the notices of a resumed hunt into warnings, because they may have been fixed since. Their retries will tell.
+pub(super) fn reopen_notices(report: &mut HuntReport) {
+    for name in names(&report.notices, false) {
+        report.evidence.retried.remove(&name);
+        report.evidence.unretried.insert(name);
+    }
+    report.notices.iter_mut().for_each(|notice| notice.kind = NoticeKind::Warning);
 }
 
 /// Closes what the user has accepted.
@@ -61,19 +74,11 @@ pub(super) fn close_known(report: &mut HuntReport, known: &Known) {
 pub(super) fn narrow(record: &mut Record, own: &[Recipe], guide: &Guide<'_>) -> Vec<String> {
     let (Record { report, state, .. }, mut warnings) = (record, Vec::new());
     report.evidence.unretried.retain(|name| {
-        let mut faults = report
-            .findings
-            .iter()
-            .find(|it| it.signature == *name)
-            .into_iter()
-            .flat_map(|it| &it.common_faults);
         let why = match state.examples.get(name).map(|recipe| (recipe, guide.retry(recipe.clone()))) {
-            Some((recipe, Some(pick))) => {
-                match faults.find(|kind| planned(&pick.plan).all(|it| it.name != **kind)) {
-                    Some(kind) => format!("its run no longer has `{kind}`"),
-                    None => return own.contains(recipe),
-                }
-            }
+            Some((recipe, Some(pick))) => match recipe.missing_fault(&pick.plan) {
+                Some(kind) => format!("its run no longer has `{kind}`"),
+                None => return own.contains(recipe),
+            },
             Some(_) => "its run does not fit this description and these flags".to_owned(),
             None => "it has no example".to_owned(),
         };
@@ -111,8 +116,17 @@ pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, observed,
             || could_show(run, report.findings.iter().find(|it| it.signature == **name))
     });
     let is_complete = open.is_empty();
-    for name in settled.into_iter().chain(&doubted).chain(naming.iter().map(|it| &it.signature)) {
-        report.evidence.retried.extend(report.evidence.unretried.take(name));
+    let is_faithful = pick.recipe.missing_fault(&pick.plan).is_none();
+    for name in settled
+        .into_iter()
+        .filter(|_| is_faithful)
+        .chain(&doubted)
+        .chain(naming.iter().map(|it| &it.signature))
+    {
+        let was_open = report.evidence.unretried.remove(name);
+        if let Some(example) = state.examples.get(name).filter(|_| was_open || !pick.is_fresh()) {
+            report.evidence.retried.insert(name.clone(), example.id);
+        }
     }
     state.examples.extend(doubted.into_iter().map(|name| (name, pick.recipe.clone())));
     is_complete

@@ -96,7 +96,7 @@ fn doubts_about_coverage(report: &HuntReport) -> impl Iterator<Item = Doubt> {
         listing(
             "failures of earlier hunts that were not retried to a verdict",
             report.evidence.unretried.iter().cloned(),
-            "hunt for longer, or verify their fixes with `squall replay` and hunt once without `--from`",
+            "hunt for longer; if their runs never get a verdict, list them as known or begin a new store",
         ),
         listing(
             "`always` assertions that no run evaluated",

@@ -31,9 +31,9 @@ pub struct Evidence {
     /// The findings and notices of earlier hunts whose runs have not been repeated to a verdict since they were last seen.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub unretried: BTreeSet<String>,
-    /// Those that this hunt has repeated.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub retried: BTreeSet<String>,
+    /// Those that this hunt has repeated, each with the seed of its run.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub retried: BTreeMap<String, u64>,
     /// The hunt's shard, or those that were merged, each with a digest of its campaign and system. Older hunts have none.
     pub shards: Vec<(String, Option<String>)>,
     /// The doubts about merged hunts that the other parts cannot make up for.

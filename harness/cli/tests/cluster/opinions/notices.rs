@@ -68,11 +68,41 @@ pub fn a_start_that_never_serves_is_retried() {
     assert!(project.read("next/latest/seeds.jsonl").contains(r#""strategy":"retry""#));
 }
 
+pub fn no_later_hunt_forgets_a_crash() {
+    let project = restarted("sometimes-crashes");
+    let is_retried = |flags: &str| {
+        let done = project.hunt(2, &format!("--seeds 1 --no-guidance {flags}"));
+        assert!(done.stderr.contains("a program crashed"), "{flags}: {}", done.stderr);
+    };
+    project.hunt(2, "--seeds 8 --no-guidance --shard 2/2");
+    is_retried("--shard 2/2 --from store --store own");
+    is_retried("--shard 2/2 --resume");
+    project.write("campaign.yaml", &CAMPAIGN.replace("kill", "pause"));
+    project.shows(&project.hunt(0, "--seeds 1 --shard 2/2 --from store"), "cannot be retried");
+    project.write("campaign.yaml", CAMPAIGN);
+    is_retried("--from store --store later");
+    project.write("target.yaml", &project.read("target.yaml").replace("sometimes-crashes", ""));
+    project.hunt(0, "--seeds 1 --from later --store fixed");
+}
+
+pub fn a_restart_ends_the_excuse_of_a_disk_error() {
+    let project = Project::with(
+        "complains",
+        json!({"trouble": ["BROKEN"], "client": {"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]}}),
+    );
+    let errors = "[{at: 100ms, for: 200ms, fault: {disk-error: {share: 1, calls: [write]}}}, {at: 5s";
+    project.write("campaign.yaml", &CAMPAIGN.replace("[{at: 400ms", errors).replace("1s\n", "6s\n"));
+    let done = project.squall(1, "run campaign.yaml --provider simulated");
+    let anomalies = done.json["runs"][0]["checks"]["log-scan"]["anomalies"].to_string();
+    assert!(anomalies.contains("BROKEN index") && !anomalies.contains("BROKEN disk"), "{}", done.stderr);
+}
+
 pub fn a_known_loss_hides_no_stall() {
     let project = Project::new("forgets sometimes-refuses", "losses");
     project.write("k", "counter/properties/*");
     let done = project.hunt(2, "--seeds 8 --no-guidance --no-harms --known k");
     assert_eq!(notice(&project, &done, "is refused now")[0], "stall");
+    assert_eq!(done.json["notices"][0]["signature"], "counter/stall/refusing/add");
 }
 
 pub fn a_role_that_never_lost_power_is_named() {

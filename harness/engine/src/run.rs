@@ -444,7 +444,6 @@ impl<'a> ActiveRun<'a> {
             deployment: self.deployment.clone(),
             served: self.served.clone(),
             room: self.room.clone(),
-            logs: self.logs.clone(),
             crash_loops: self.crash_loops.clone(),
             watchdog: self.spec.watchdog,
         };

@@ -25,8 +25,8 @@ struct Inner {
     only_sockets: BTreeSet<usize>,
     /// The nodes whose next excused exit is followed by a start.
     restarts: BTreeSet<usize>,
-    /// The times of [`Excuses::start_afresh`].
-    fresh: BTreeMap<usize, Vec<Instant>>,
+    /// When each node was first excused.
+    since: BTreeMap<usize, Instant>,
 }
 
 impl Excuses {
@@ -41,6 +41,7 @@ impl Excuses {
             inner.periods.entry(node).or_default().extend(ids.is_empty().then(|| (Instant::now(), None)));
             ids.insert(id);
             inner.only_sockets.remove(&node);
+            inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
 
@@ -82,6 +83,7 @@ impl Excuses {
     pub fn spoil(&self, node: usize) {
         self.with(|inner| {
             inner.spoilt.entry(node).or_insert_with(Instant::now);
+            inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
 
@@ -102,29 +104,14 @@ impl Excuses {
         self.with(|inner| inner.spoilt.get(&node).is_some_and(|since| *since <= time))
     }
 
-    /// All programs of a node have ended while it was not excused, so none of its later ones has met an earlier fault.
-    pub(crate) fn start_afresh(&self, node: usize) {
-        self.with(|inner| inner.fresh.entry(node).or_default().push(Instant::now()));
-    }
-
-    /// Whether the programs that ran at that time may have met a fault. They may complain of it for as long as they live.
-    pub(crate) fn may_complain(&self, node: usize, time: Instant) -> bool {
-        self.was_spoilt(node, time)
-            || self.with(|inner| {
-                let harmed = inner
-                    .periods
-                    .get(&node)
-                    .into_iter()
-                    .flatten()
-                    .map(|(begin, _)| begin)
-                    .rfind(|it| **it <= time);
-                harmed > inner.fresh.get(&node).into_iter().flatten().rfind(|it| **it < time)
-            })
-    }
-
     /// Whether a node could ever give up with reason.
     pub fn ever(&self, node: usize) -> bool {
-        self.is_spoilt(node) || self.with(|inner| inner.periods.contains_key(&node))
+        self.since(node).is_some()
+    }
+
+    /// When a node was first given a reason.
+    pub(crate) fn since(&self, node: usize) -> Option<Instant> {
+        self.with(|inner| inner.since.get(&node).copied())
     }
 
     /// Whether a node's data was spoilt.

@@ -10,6 +10,10 @@ use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
 
+/// A series of failures is no chance if a working function would give it with at most this probability, or if it is this long.
+const CHANCE_MAX: f64 = 1e-4;
+const ATTEMPTS_ENOUGH: u32 = 60;
+
 /// Something that a working cluster does, the most general first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Criterion {
@@ -29,13 +33,35 @@ pub(crate) struct Misses {
     pub count: u32,
     /// How many of them the system has refused itself.
     pub refused: u32,
+    /// How many have failed without a timeout. Unlike `refused`, this includes reads.
+    declined: u32,
+    /// Whether a function that works may fail this often in a row, as a rare compare-and-set or lookup does.
+    pub may_be_chance: bool,
     pub last_error: String,
     /// Whether there was one since [`RecoveryCriteria::await_open`].
     is_recent: bool,
 }
 
+/// How a function has fared up to its last success.
+#[derive(Clone, Copy, Debug, Default)]
+struct Odds {
+    ok: u32,
+    declined: u32,
+    declined_since: u32,
+}
+
+impl Odds {
+    /// The probability that so many attempts in a row are declined, by Laplace's rule of succession.
+    fn of_series(self, length: u32) -> f64 {
+        let declined = (0..length).map(|earlier| f64::from(self.declined) + f64::from(earlier));
+        declined.map(|it| (it + 1.0) / (it + f64::from(self.ok) + 2.0)).product()
+    }
+}
+
 #[derive(Debug, Default)]
 struct State {
+    /// For each function of a client program.
+    odds: BTreeMap<Arc<str>, Odds>,
     /// The criteria that were ever met.
     known: BTreeSet<Criterion>,
     /// Those of them that are not met now.
@@ -67,11 +93,24 @@ impl RecoveryCriteria {
         // A read also fails if it gets no answer.
         let is_refused = completion.outcome == Outcome::Fail && was_sent && !op.read_only;
         let state = &mut *self.state();
+        let has_timed_out = meta.is_some_and(|meta| meta.row.as_deref() == Some("op-timeout"));
+        let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
+        if op.on == OWN {
+            let odds = state.odds.entry(op.f.clone()).or_default();
+            odds.declined_since += u32::from(is_declined);
+            if is_ok {
+                *odds = Odds {
+                    ok: odds.ok + 1,
+                    declined: odds.declined + odds.declined_since,
+                    declined_since: 0,
+                };
+            }
+        }
         state.refusable.extend((is_refused && is_calm).then(|| op.f.clone()));
         let of_operation = match op.on {
             OWN => Some((
                 Criterion::Answer(op.f.clone()),
-                is_ok || is_refused && state.refusable.contains(&op.f),
+                is_ok || is_refused && state.refusable.contains(&op.f) && state.odds[&op.f].ok > 0,
             )),
             _ => (!op.read_only).then_some((Criterion::Write, is_ok)),
         };
@@ -86,6 +125,11 @@ impl RecoveryCriteria {
                 state.open.entry(criterion).or_default();
             } else if let Some(misses) = state.open.get_mut(&criterion) {
                 misses.count += 1;
+                misses.declined += u32::from(is_declined);
+                misses.may_be_chance = matches!(criterion, Criterion::Answer(_))
+                    && misses.declined == misses.count
+                    && misses.count < ATTEMPTS_ENOUGH
+                    && state.odds[&op.f].of_series(misses.count) > CHANCE_MAX;
                 misses.refused += u32::from(is_refused);
                 misses.last_error = meta.and_then(|meta| meta.error.clone()).unwrap_or_default();
                 misses.is_recent = true;
@@ -143,26 +187,33 @@ mod tests {
 
     use super::*;
 
-    /// The missed criterion of two nodes. A word is an operation (`r`ead, `w`rite or `o`wn), its node, and `+` for ok, `-` for
-    /// fail or `?` for info.
-    fn missed(before: &str, after: &str) -> Option<Criterion> {
+    /// A word is an operation (`r`ead, `w`rite or `o`wn), its node, and `+` for ok, `-` for fail or `?` for info.
+    fn play(criteria: &RecoveryCriteria, words: &str, is_calm: bool) {
+        for word in words.split_whitespace().map(str::as_bytes) {
+            let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
+            (op.read_only, op.on) = (word[0] == b'r', if word[0] == b'o' { OWN } else { "set" });
+            let completion = match word[2] {
+                b'+' => Completion::ok(1),
+                b'-' => Completion::fail("row", "no"),
+                _ => Completion::info("row", "silence"),
+            };
+            criteria.observe(&op, usize::from(word[1] - b'0'), &completion, is_calm);
+        }
+    }
+
+    /// Two nodes that begin to recover, after these operations before and during the faults.
+    fn played(calm: &str, harmed: &str) -> RecoveryCriteria {
         let criteria = RecoveryCriteria::default();
-        let play = |words: &str, is_calm| {
-            for word in words.split(' ').map(str::as_bytes) {
-                let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
-                (op.read_only, op.on) = (word[0] == b'r', if word[0] == b'o' { OWN } else { "set" });
-                let completion = match word[2] {
-                    b'+' => Completion::ok(1),
-                    b'-' => Completion::fail("row", "no"),
-                    _ => Completion::info("row", "silence"),
-                };
-                criteria.observe(&op, usize::from(word[1] - b'0'), &completion, is_calm);
-            }
-        };
-        play(before, true);
+        play(&criteria, calm, true);
+        play(&criteria, harmed, false);
         criteria.settle(true, 2, |_| true);
-        criteria.await_open()?;
-        play(after, false);
+        criteria.await_open();
+        criteria
+    }
+
+    fn missed(before: &str, after: &str) -> Option<Criterion> {
+        let criteria = played(before, "");
+        play(&criteria, after, false);
         criteria.missed().into_iter().next().map(|(criterion, _)| criterion)
     }
 
@@ -173,6 +224,28 @@ mod tests {
         assert_eq!(missed("w0+ w1+", "w0+ w1? r1-"), Some(Criterion::Node(1)));
         assert_eq!(missed("o0+ r0+", "r0+ o0?"), Some(Criterion::Answer("f".into())));
         assert_eq!(missed("o0+ r0+", "r0+ o0-"), Some(Criterion::Answer("f".into())));
+    }
+
+    #[test]
+    fn a_few_failures_prove_nothing_of_a_function_that_often_fails() {
+        let may_be_chance = |before: &str, rounds: usize, after: &str, times: usize| {
+            let criteria = played("r0+", &vec![before; rounds].join(" "));
+            play(&criteria, &format!("r0+{}", format!(" {after}").repeat(times)), false);
+            criteria.missed()[0].1.may_be_chance
+        };
+        assert!(may_be_chance("o0- o0- o0- o0+", 5, "o0-", 5));
+        assert!(!may_be_chance("o0- o0- o0- o0+", 5, "o0-", 80));
+        assert!(!may_be_chance("o0- o0- o0- o0+", 5, "o0?", 5), "these got no answer");
+        assert!(!may_be_chance("o0+", 20, "o0-", 5));
+    }
+
+    #[test]
+    fn a_function_that_is_refused_from_the_start_is_unmet() {
+        for (calm, is_unmet) in [("r0+ o0-", true), ("r0+ o0- o0+", false)] {
+            let criteria = played(calm, "o0-");
+            play(&criteria, "r0+ o0-", false);
+            assert_eq!((criteria.missed().len(), criteria.open_unmet()), (0, is_unmet));
+        }
     }
 
     #[test]

@@ -62,7 +62,7 @@ impl ActiveRun<'_> {
                 return Ok(Recovery::Failed);
             }
             never = self.wait_for_workload(load).await?;
-            never.retain(|_| !deployment.stop.is_stopped());
+            never.retain(|(_, it)| !it.may_be_chance && !deployment.stop.is_stopped());
             self.trouble()?;
             served = Some(Instant::now());
         }
@@ -72,7 +72,8 @@ impl ActiveRun<'_> {
         };
         let seconds = served.unwrap_or(probed).duration_since(healed).as_secs_f64();
         let has_clients = !needs_no_client(self.spec.workload.name());
-        let is_refused = |misses: &Misses| self.spec.workload.name() == OWN && misses.refused > 0;
+        let is_refused =
+            |misses: &Misses| self.spec.workload.name() == OWN && misses.refused > 0 || misses.may_be_chance;
         Ok(if !missed.is_empty() && (deployment.stop.is_stopped() || self.room.is_short()) {
             Recovery::Failed
         } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
@@ -134,12 +135,14 @@ impl ActiveRun<'_> {
         missed: &[(Criterion, Misses)],
         why: impl Fn(&str, &Misses) -> String,
     ) -> Recovery {
-        let has_functions = missed.iter().any(|(it, _)| matches!(it, Criterion::Answer(_)));
+        let has_functions =
+            missed.iter().any(|(it, misses)| matches!(it, Criterion::Answer(_)) && !misses.may_be_chance);
         for (criterion, misses) in missed {
             match criterion {
-                Criterion::Answer(f) => {
-                    self.note_undecided(Some(&format!("{cause}/{f}")), why(&format!("`{f}`"), misses))
-                }
+                Criterion::Answer(f) => self.note_undecided(
+                    (!misses.may_be_chance).then_some(&format!("{cause}/{f}")),
+                    why(&format!("`{f}`"), misses),
+                ),
                 _ if has_functions => continue,
                 Criterion::Write => self.note_undecided(Some(cause), why("write", misses)),
                 Criterion::Succeed | Criterion::Node(_) => {

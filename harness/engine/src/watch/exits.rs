@@ -16,7 +16,6 @@ use crate::described::{Restart, UNTESTED};
 use crate::failed_start::last_lines;
 use crate::membership::Standing;
 use crate::watch::crash_loops::CrashLoops;
-use crate::watch::longlogs::LongLogs;
 use crate::watch::notes::note_exit;
 use crate::watch::room::Room;
 use crate::watch::tolerated;
@@ -29,7 +28,6 @@ pub(crate) struct Watched {
     /// Whether the cluster has served: an end before that is a failed start, not the target's misbehaviour.
     pub served: Arc<AtomicBool>,
     pub room: Room,
-    pub logs: LongLogs,
     pub crash_loops: CrashLoops,
     pub twins: Twins,
     /// After how long what ended by itself is started again; never if not said.
@@ -50,7 +48,7 @@ impl Watched {
     }
 
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
-        let Watched { deployment, served, room, logs, crash_loops, twins, watchdog } = self;
+        let Watched { deployment, served, room, crash_loops, twins, watchdog } = self;
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
@@ -58,14 +56,6 @@ impl Watched {
         let mut last_exit = Instant::now();
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
-            if event.expected
-                && deployment.excuses.ever(index)
-                && !deployment.excuses.now(index)
-                && deployment.running(index) == 0
-            {
-                logs.look();
-                deployment.excuses.start_afresh(index);
-            }
             let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
             let after_exit = if event.expected {
                 lifecycle::count_anew(&deployment, index);

@@ -237,7 +237,7 @@ impl Watcher {
         let (name, leads) =
             (self.deployment.name(self.node), if state.leads == Some(true) { "leads" } else { "reports" });
         let (target, cluster) = (&*self.deployment.target, self.source.cluster.as_deref());
-        let is_harmed = self.deployment.excuses.ever(self.node);
+        let is_harmed = self.deployment.excuses.since(self.node).is_some();
         let role = role_of(target, self.node).filter(|_| cluster.is_none());
         let logged = NodeState {
             source: &self.source.name,

@@ -82,11 +82,6 @@ impl LongLogs {
         }
     }
 
-    /// Dates all that has been written until now.
-    pub fn look(&self) {
-        self.0.look();
-    }
-
     /// The first look at which a log had this length, which is at most [`LOOK_EVERY`] after it was written.
     pub fn written(&self, log: &Path, length: u64) -> Option<Instant> {
         self.0.growth().get(log)?.iter().find(|(seen, _)| *seen >= length).map(|(_, at)| *at)

@@ -104,17 +104,13 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
     Ok(())
 }
 
-/// Whether a line of a node's log may have been written by a program to which a fault had given a reason to give up.
+/// Whether a line of a node's log may have been written after a fault had given the node a reason to give up.
 fn may_follow_harm(deployment: &Deployment, node: usize, line: &Note) -> bool {
-    if !deployment.excuses.ever(node) {
-        return false;
-    }
+    let Some(since) = deployment.excuses.since(node) else { return false };
     // The time of a line comes from its offset, which a file under `logs` may have had before a rotation.
     let Panic { file, written_nanos: written, .. } = Panic::read(&line.data);
     deployment.nodes[node].log_dir().join(file).is_symlink()
-        || written.is_none_or(|written| {
-            deployment.excuses.may_complain(node, deployment.recorder.clock().instant(written))
-        })
+        || written.is_none_or(|written| written >= deployment.recorder.clock().at(since))
 }
 
 /// A warning for each file under `logs` that no node of its role has had.

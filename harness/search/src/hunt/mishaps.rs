@@ -19,7 +19,7 @@ use crate::run::signature::has_only_lines;
 /// The number of notices of each kind that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
 /// The check that is unknown if a program needed a call that is not simulated.
-const SIMULATION: &str = "simulation";
+pub(super) const SIMULATION: &str = "simulation";
 const OTHERS: &str = "others of this kind";
 
 /// What one run has shown.

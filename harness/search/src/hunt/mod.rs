@@ -4,6 +4,7 @@
 //!   seed by `effects`, `steering` and `sites`. `coverage` records what was tried, and the `corpus` counts the `features` of runs.
 //! - `search` is the loop, and `attempt` one run with its confirmation. A passing run leaves only one line.
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
+//! - `retries` repeats what has failed in earlier hunts.
 //! - `mishaps` counts what goes wrong without being a finding.
 //! - `harms` tries whether a test that has found nothing can fail, and `opinion` tries findings on the real kernel.
 //! - `record` is the hunt's folder; `earlier` reads those of other hunts, and `merge` makes one of them.

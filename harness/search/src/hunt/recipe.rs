@@ -43,9 +43,29 @@ pub(super) struct Recipe {
     /// The weights of call sites for failpoints.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub sites: BTreeMap<String, f64>,
-    /// The faults of its first plan. With another campaign it may get others.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub faults: BTreeSet<String>,
+    /// What its first plan had. With another campaign it may get less.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first: Option<Conditions>,
+}
+
+/// What a failure may need of its plan.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Conditions {
+    faults: BTreeSet<String>,
+    provider: String,
+    length: Duration,
+    workload: String,
+}
+
+impl Conditions {
+    fn of(plan: &RunPlan) -> Conditions {
+        Conditions {
+            faults: planned(plan).map(|it| it.name.clone()).collect(),
+            provider: plan.provider.name().to_owned(),
+            length: plan.time_limit,
+            workload: plan.workload.name.clone(),
+        }
+    }
 }
 
 impl Recipe {
@@ -68,16 +88,21 @@ impl Recipe {
         self.steps.retain(|step| step.faults.iter().all(|fault| allowed.contains(fault)));
         plan.schedule.extend(self.steps.iter().cloned());
         self.add_sites(&mut plan);
-        if self.faults.is_empty() {
-            self.faults = planned(&plan).map(|it| it.name.clone()).collect();
-        }
+        self.first.get_or_insert_with(|| Conditions::of(&plan));
         let branches = self.branches.iter().filter(|_| can_branch);
         branches.fold(plan, |plan, &(millis, seed)| plan.branched(Duration::from_millis(millis), seed))
     }
 
-    /// A fault of its first plan that this one does not have.
-    pub fn missing_fault(&self, plan: &RunPlan) -> Option<&String> {
-        self.faults.iter().find(|name| planned(plan).all(|it| it.name != **name))
+    /// Something that its first plan had, and this one lacks.
+    pub fn lack(&self, plan: &RunPlan) -> Option<String> {
+        let (first, now) = (self.first.as_ref()?, Conditions::of(plan));
+        let lacks = [
+            first.faults.difference(&now.faults).next().map(|it| format!("the fault `{it}`")),
+            (first.provider != now.provider).then(|| format!("the provider `{}`", first.provider)),
+            (first.workload != now.workload).then(|| format!("the workload `{}`", first.workload)),
+            (first.length > now.length).then(|| format!("its length of {:?}", first.length)),
+        ];
+        lacks.into_iter().flatten().next()
     }
 
     /// Gives the weights of sites to the plan's failpoints.

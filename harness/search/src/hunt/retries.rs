@@ -1,38 +1,42 @@
 //! Repeats the runs that have kept earlier hunts from passing. A finding or a notice is open from when it was last seen until its run
 //! has been repeated to a verdict, and a hunt does not pass while one is.
 
-use squall_checkers::run::Vacuity;
-use squall_checkers::{Check as _, Valid};
+use squall_checkers::Valid;
 use squall_facts::Reason;
 use squall_reports::hunt::{Finding, HuntReport, Notice, NoticeKind};
 use squall_reports::{RunOutcome, RunResult};
 
 use super::HuntOptions;
 use super::attempt::Attempt;
+use super::cause::cause;
 use super::causes::symptom_of;
 use super::guide::Guide;
 use super::known::Known;
+use super::mishaps::SIMULATION;
 use super::recipe::Recipe;
 use super::record::Record;
-use super::verdict::may_be_finding;
+use super::verdict::{failed_starts, may_be_finding};
 
-/// The names of what has no signature.
-const UNCLEAR: &str = "an unclear failure";
-const TEST_ERROR: &str = "an error in the test";
+/// The names of what has no signature. They have the form of one, so that the user can close them in the file of known findings.
+const UNCLEAR: &str = "retry/unclear-failure";
+const FAILED_START: &str = "retry/failed-start";
 
 fn names(notices: &[Notice], is_unclear: bool) -> impl Iterator<Item = String> {
+    let of_error = |it: &Notice| {
+        format!("retry/{}", Vec::from_iter(cause(&it.in_short()).split(' ').take(12)).join("-"))
+    };
     let doubted = notices.iter().filter(|it| it.kind != NoticeKind::Warning);
     doubted
-        .map(|it| it.signature.as_deref().unwrap_or(TEST_ERROR))
-        .chain(is_unclear.then_some(UNCLEAR))
-        .map(str::to_owned)
+        .map(move |it| it.signature.clone().unwrap_or_else(|| of_error(it)))
+        .chain(is_unclear.then(|| UNCLEAR.to_owned()))
 }
 
 /// What a hunt leaves open for the next one.
 pub(super) fn left_open(report: &HuntReport) -> impl Iterator<Item = String> {
     let seen = report.findings.iter().filter(|it| it.runs > 0).map(|it| it.signature.clone());
     let doubted = names(&report.notices, report.problems.iter().any(may_be_finding));
-    seen.chain(doubted).chain(report.evidence.unretried.iter().cloned())
+    let start = (failed_starts(report) > 0).then(|| FAILED_START.to_owned());
+    seen.chain(doubted).chain(start).chain(report.evidence.unretried.iter().cloned())
 }
 
 /// The recipes of all shards, and those of this one. The open ones come first.
@@ -58,7 +62,8 @@ pub(super) fn due(record: &Record, options: &HuntOptions) -> (Vec<Recipe>, Vec<R
 
 /// Turns the notices of a resumed hunt into warnings, because they may have been fixed since. Their retries will tell.
 pub(super) fn reopen_notices(report: &mut HuntReport) {
-    for name in names(&report.notices, false) {
+    let start = (failed_starts(report) > 0).then(|| FAILED_START.to_owned());
+    for name in names(&report.notices, false).chain(start) {
         report.evidence.retried.remove(&name);
         report.evidence.unretried.insert(name);
     }
@@ -75,8 +80,8 @@ pub(super) fn narrow(record: &mut Record, own: &[Recipe], guide: &Guide<'_>) -> 
     let (Record { report, state, .. }, mut warnings) = (record, Vec::new());
     report.evidence.unretried.retain(|name| {
         let why = match state.examples.get(name).map(|recipe| (recipe, guide.retry(recipe.clone()))) {
-            Some((recipe, Some(pick))) => match recipe.missing_fault(&pick.plan) {
-                Some(kind) => format!("its run no longer has `{kind}`"),
+            Some((recipe, Some(pick))) => match recipe.lack(&pick.plan) {
+                Some(what) => format!("its run no longer has {what}"),
                 None => return own.contains(recipe),
             },
             Some(_) => "its run does not fit this description and these flags".to_owned(),
@@ -90,13 +95,9 @@ pub(super) fn narrow(record: &mut Record, own: &[Recipe], guide: &Guide<'_>) -> 
 
 /// Whether a run has got far enough to show this finding, or else a notice. One that is too short to pass may be long enough to fail.
 fn could_show(run: &RunResult, finding: Option<&Finding>) -> bool {
-    let is_checked = match finding.and_then(|it| run.checks.get(&it.check)) {
-        Some(check) => check.valid != Valid::Unknown,
-        None => run
-            .checks
-            .iter()
-            .all(|(name, it)| it.valid != Valid::Unknown || name == Vacuity::default().name()),
-    };
+    let mut checks =
+        finding.map(|it| &*it.check).into_iter().chain([SIMULATION]).filter_map(|name| run.checks.get(name));
+    let is_checked = checks.all(|it| it.valid != Valid::Unknown);
     run.outcome == RunOutcome::Pass
         || run.outcome != RunOutcome::Error && is_checked && run.liveness.recovered != Some(false)
 }
@@ -116,7 +117,7 @@ pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, observed,
             || could_show(run, report.findings.iter().find(|it| it.signature == **name))
     });
     let is_complete = open.is_empty();
-    let is_faithful = pick.recipe.missing_fault(&pick.plan).is_none();
+    let is_faithful = pick.recipe.lack(&pick.plan).is_none();
     for name in settled
         .into_iter()
         .filter(|_| is_faithful)
@@ -128,6 +129,7 @@ pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, observed,
             report.evidence.retried.insert(name.clone(), example.id);
         }
     }
-    state.examples.extend(doubted.into_iter().map(|name| (name, pick.recipe.clone())));
+    let start = (observed.mishaps.has_started == Some(false)).then(|| FAILED_START.to_owned());
+    state.examples.extend(doubted.into_iter().chain(start).map(|name| (name, pick.recipe.clone())));
     is_complete
 }

@@ -34,9 +34,7 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
         )));
     }
     doubts.extend(report.notices.iter().filter_map(about_notice).take(NAMED));
-    // Settings that a hunt has drawn may be impossible, but not if other runs have started with them.
-    let starts = report.evidence.starts.values().filter(|(started, _)| *started > 0);
-    if let failed @ 1.. = starts.map(|(_, failed)| failed).sum() {
+    if let failed @ 1.. = failed_starts(report) {
         let runs = counted(failed, "run");
         let reason =
             format!("the system did not start in {runs}, although it did in others with the same settings");
@@ -47,6 +45,11 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
         doubts.extend(doubts_about_coverage(report).chain(doubt_about_checks(report)));
     }
     doubts
+}
+
+/// The runs whose cluster should have started. Settings that a hunt has drawn may be impossible, but not if other runs have started with them.
+pub(super) fn failed_starts(report: &HuntReport) -> u64 {
+    report.evidence.starts.values().filter(|(started, _)| *started > 0).map(|(_, failed)| failed).sum()
 }
 
 /// The doubts that remain when the hunt is merged with others.

@@ -57,7 +57,6 @@ int main(int count, char **words) {
     if (HAS("from-the-start") && !is_restarted && die % 4 == 0) mkdir("unlucky", 0777);
     int is_unlucky = HAS("from-the-start") ? !access("unlucky", F_OK) : is_restarted && die % 4 == 0;
     if (HAS("sometimes-crashes") && is_unlucky) lose_child(SIGSEGV, 0);
-    if (HAS("complains") && is_restarted) dprintf(2, "BROKEN index\n");
     if (HAS("sometimes-needs-more") && is_unlucky) syscall(SYS_mq_unlink, "queue");
     struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(7000)};
     int door = socket(AF_INET, SOCK_STREAM, 0), file = open("ids", O_RDWR | O_CREAT | O_APPEND, 0644);
@@ -79,12 +78,8 @@ int main(int count, char **words) {
             if (HAS("wraps") && total >= 5) return lose_child(SIGSEGV, 0), 128 + SIGSEGV;
             for (long at = 0; HAS("recognizes-ids") && at < total; at++) seen |= ids[at] == number;
             if (is_add && !seen) {
-                if (write(file, &number, sizeof number) < 0 || flush(file)) {
-                    if (!HAS("complains")) return 1;
-                    dprintf(2, "BROKEN disk\n"), fclose(link);
-                    continue;
-                }
                 ids[total++] = number;
+                if (write(file, &number, sizeof number) < 0 || flush(file)) return 1;
             }
             if (HAS("overflows") && total > 600) raise(SIGSEGV);
             if (HAS("gives-up") && !is_restarted && total > 600) return HAS("quietly") ? 0 : 2;

@@ -77,24 +77,17 @@ pub fn no_later_hunt_forgets_a_crash() {
     project.hunt(2, "--seeds 8 --no-guidance --shard 2/2");
     is_retried("--shard 2/2 --from store --store own");
     is_retried("--shard 2/2 --resume");
-    project.write("campaign.yaml", &CAMPAIGN.replace("kill", "pause"));
-    project.shows(&project.hunt(0, "--seeds 1 --shard 2/2 --from store"), "cannot be retried");
+    for milder in [CAMPAIGN.replace("kill", "pause"), CAMPAIGN.replace("1s\n", "900ms\n")] {
+        project.write("campaign.yaml", &milder);
+        let faulty = project.read("target.yaml");
+        project.write("target.yaml", &faulty.replace("sometimes-crashes", ""));
+        project.shows(&project.hunt(0, "--seeds 1 --shard 2/2 --from store"), "cannot be retried");
+        project.write("target.yaml", &faulty);
+    }
     project.write("campaign.yaml", CAMPAIGN);
     is_retried("--from store --store later");
     project.write("target.yaml", &project.read("target.yaml").replace("sometimes-crashes", ""));
     project.hunt(0, "--seeds 1 --from later --store fixed");
-}
-
-pub fn a_restart_ends_the_excuse_of_a_disk_error() {
-    let project = Project::with(
-        "complains",
-        json!({"trouble": ["BROKEN"], "client": {"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]}}),
-    );
-    let errors = "[{at: 100ms, for: 200ms, fault: {disk-error: {share: 1, calls: [write]}}}, {at: 5s";
-    project.write("campaign.yaml", &CAMPAIGN.replace("[{at: 400ms", errors).replace("1s\n", "6s\n"));
-    let done = project.squall(1, "run campaign.yaml --provider simulated");
-    let anomalies = done.json["runs"][0]["checks"]["log-scan"]["anomalies"].to_string();
-    assert!(anomalies.contains("BROKEN index") && !anomalies.contains("BROKEN disk"), "{}", done.stderr);
 }
 
 pub fn a_known_loss_hides_no_stall() {
@@ -188,6 +181,8 @@ pub fn a_fixed_start_is_forgiven() {
     let project = Project::new("sometimes-exits", "losses");
     let hunt = "--no-guidance --no-harms --provider simulated";
     project.hunt(255, &format!("{hunt} --seeds 10 --keep-going"));
+    let next = project.hunt(255, &format!("{hunt} --seeds 1 --from store --store next"));
+    assert!(project.read("next/latest/findings.json").contains("retry/failed-start"), "{}", next.stderr);
     // The same description now starts a program that does not know this flaw.
     let mut program = std::fs::read(project.0.path().join("counter")).expect("the program");
     let flaw = program.windows(15).position(|it| it == b"sometimes-exits").expect("the flaw");

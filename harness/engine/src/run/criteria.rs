@@ -51,6 +51,12 @@ struct Odds {
 }
 
 impl Odds {
+    /// Whether so many declined attempts after the faults may be chance. Of a function that has never worked, all attempts count.
+    fn allow(self, series: u32) -> bool {
+        let length = if self.ok == 0 { self.declined_since } else { series };
+        length < ATTEMPTS_ENOUGH && self.of_series(length) > CHANCE_MAX
+    }
+
     /// The probability that so many attempts in a row are declined, by Laplace's rule of succession.
     fn of_series(self, length: u32) -> f64 {
         let declined = (0..length).map(|earlier| f64::from(self.declined) + f64::from(earlier));
@@ -128,8 +134,7 @@ impl RecoveryCriteria {
                 misses.declined += u32::from(is_declined);
                 misses.may_be_chance = matches!(criterion, Criterion::Answer(_))
                     && misses.declined == misses.count
-                    && misses.count < ATTEMPTS_ENOUGH
-                    && state.odds[&op.f].of_series(misses.count) > CHANCE_MAX;
+                    && state.odds[&op.f].allow(misses.count);
                 misses.refused += u32::from(is_refused);
                 misses.last_error = meta.and_then(|meta| meta.error.clone()).unwrap_or_default();
                 misses.is_recent = true;

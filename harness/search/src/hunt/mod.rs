@@ -171,6 +171,8 @@ impl<'a> Hunt<'a> {
         let mut summary = self.search(options, &known, &from, stop, observer).await?;
         if summary.exit == Exit::Broken
             && summary.tally.broke == summary.seeds
+            // An earlier hunt was simulated, and only a simulation can retry what it has left open.
+            && summary.report.evidence.unretried.is_empty()
             && let Some(problem) = summary.problems.first()
             && let Some(local) = self.on_local(format!("every simulated run broke: {}", problem.reason)).await
         {

@@ -181,7 +181,7 @@ pub fn a_fixed_start_is_forgiven() {
     let project = Project::new("sometimes-exits", "losses");
     let hunt = "--no-guidance --no-harms --provider simulated";
     project.hunt(255, &format!("{hunt} --seeds 10 --keep-going"));
-    let next = project.hunt(255, &format!("{hunt} --seeds 1 --from store --store next"));
+    let next = project.hunt(255, "--no-guidance --no-harms --seeds 1 --from store --store next");
     assert!(project.read("next/latest/findings.json").contains("retry/failed-start"), "{}", next.stderr);
     // The same description now starts a program that does not know this flaw.
     let mut program = std::fs::read(project.0.path().join("counter")).expect("the program");

@@ -241,7 +241,7 @@ fn an_included_test_is_not_dropped_silently() {
     assert!(load("").unwrap_err().contains("`test` would not be used"));
     assert!(load("x-squall: {test: {workload: make}}").unwrap_err().contains("`trouble` would not be used"));
     let project = load("x-squall: {test: {workload: make}, trouble: !reset null}").unwrap();
-    assert!(project.x_squall.unwrap().get("trouble").is_none());
+    assert!(!format!("{:?}", project.x_squall.unwrap()).contains("trouble"));
 }
 
 #[test]

@@ -30,7 +30,8 @@ use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
 use crate::experiment::{FailureId, Pace, Reruns, Runner};
-use crate::run::stored::{Stored, findings, has_roles};
+use crate::hunt::mishaps::first_doubt;
+use crate::run::stored::{Stored, findings, has_roles, history};
 pub(crate) use branches::NearbyLimits;
 use compare::Comparison;
 pub(crate) use compare::changes_since;
@@ -141,6 +142,9 @@ pub struct ReplaySummary {
     pub trace: Option<PathBuf>,
     /// The result of each replay, and then that of a nearby run that failed.
     pub runs: Vec<RunResult>,
+    /// Whether a replay without an anomaly had something that a hunt does not pass over, such as a crash.
+    #[serde(skip)]
+    is_doubted: bool,
 }
 
 impl ReplaySummary {
@@ -163,7 +167,8 @@ impl ReplaySummary {
         let conclusion = match self.conclusion {
             Some(Conclusion::CannotTell) => Some(RunOutcome::Unknown),
             Some(Conclusion::StillFails | Conclusion::FailsDifferently) => Some(RunOutcome::Fail),
-            Some(Conclusion::Gone) | None => None,
+            Some(Conclusion::Gone) => None,
+            None => self.is_doubted.then_some(RunOutcome::Unknown),
         };
         // The nearby runs have shown the fix, whether or not the replay itself tested enough.
         let is_gone = self.conclusion == Some(Conclusion::Gone);
@@ -224,6 +229,7 @@ pub async fn replay(
         before: simulation::nearby(&stored.dir),
         trace: None,
         runs: Vec::new(),
+        is_doubted: false,
     };
     let mut replay = Replay {
         registry,
@@ -391,7 +397,25 @@ impl Replay<'_> {
             true => result.valid == self.stored.result.valid,
             false => FailureId::any_symptom(&self.stored).is_in(&dir, &result),
         });
-        summary.runs.push(result);
+        if goal.is_empty() && result.outcome == RunOutcome::Pass && !summary.is_doubted {
+            self.compare_notices(&dir, &result)?;
+        }
+        self.summary.runs.push(result);
+        Ok(())
+    }
+
+    /// The example of a hunt's notice is a valid run, so the verdict of its replay does not say whether that is fixed.
+    fn compare_notices(&mut self, dir: &Path, result: &RunResult) -> anyhow::Result<()> {
+        let Some(before) = first_doubt(&self.stored.history()?, &self.stored.result) else { return Ok(()) };
+        let now = first_doubt(&history(dir)?, result);
+        self.summary.is_doubted = now.is_some();
+        self.summary.explanation = Some(match now {
+            Some(now) => format!("not fixed: {}", now.in_short()),
+            None => format!(
+                "this did not come again: {}\none run proves no fix; hunt again with `--from`",
+                before.in_short()
+            ),
+        });
         Ok(())
     }
 }

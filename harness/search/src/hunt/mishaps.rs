@@ -110,6 +110,11 @@ impl Mishaps {
     }
 }
 
+/// The first notice of a run that would keep a hunt from passing.
+pub(crate) fn first_doubt(history: &History, run: &RunResult) -> Option<Notice> {
+    Mishaps::of(history, run).notices.into_iter().find(|it| it.kind != NoticeKind::Warning)
+}
+
 /// The name and the text of each sign that the system no longer served after the faults.
 fn stalls(history: &History) -> impl Iterator<Item = (&str, &str)> {
     let must_recover = history.run.as_ref().is_some_and(|run| run.options["liveness"] != "warn");

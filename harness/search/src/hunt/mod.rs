@@ -28,7 +28,7 @@ mod known;
 mod layout;
 mod ledger;
 mod merge;
-mod mishaps;
+pub(crate) mod mishaps;
 mod observed;
 mod opinion;
 mod options;

@@ -111,6 +111,7 @@ class Trial:
             and not is_named
             and is_hunt
             and twist.bug
+            and not twist.is_shallow
             and self.pair.dice["way"] != "crash"
         ):
             done = self.start("broken", self.pair.broken, MORE_SEEDS, SEEDS)

@@ -22,6 +22,8 @@ class Twist:
     hide: changes.Change | None = None
     #: Whether a first hunt writes the sound twin's findings into a file of known ones.
     accepts: bool = False
+    #: Whether a hunt's first seeds must show the bug.
+    is_shallow: bool = False
     weight: int = 2
 
 
@@ -95,6 +97,13 @@ TWISTS: dict[str, Twist] = {
         {**KEPT, "trial": "campaign hunt"},
         {"bug": "no-flush", "in": "db"},
         needs="power-loss",
+    ),
+    "no-flush-in-a-short-hunt": Twist(
+        {**KEPT, "trial": "hunt", "side": "none idle", "split": "whole"},
+        {"bug": "no-flush", "in": "db"},
+        needs="power-loss",
+        is_shallow=True,
+        weight=1,
     ),
     "repeats": Twist(
         {**TICKETS, "apps": "1 2 3"},

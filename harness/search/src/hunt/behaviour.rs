@@ -17,6 +17,8 @@ use super::sweep::Sweep;
 const RUNS_TO_KNOW: u64 = 2;
 /// What is left of the weight of a track that seems pointless. Another option or a rare path may still give it a point.
 const POINTLESS: f64 = 0.03;
+/// The factor of a track that goes ahead of the rest of the first round.
+const URGENT: f64 = 1.5;
 /// Shorter waits are polls and ticks.
 const TIMEOUT_MIN_MILLIS: u64 = 50;
 /// The timeouts of each node and run that are noted, and the most that are kept.
@@ -40,6 +42,12 @@ struct Role {
     verbs: BTreeSet<String>,
     talks_to_nodes: bool,
     is_concurrent: bool,
+}
+
+impl Role {
+    fn changes_files(&self) -> bool {
+        self.verbs.iter().any(|verb| !is_on_socket(verb) && !INPUT_CALLS.contains(&&**verb))
+    }
 }
 
 /// What is known about one target.
@@ -111,13 +119,19 @@ impl Behaviour {
         if track.scenario == Scenario::Requests && self.sweep.is_pointless() {
             return POINTLESS;
         }
+        if track.scenario == Scenario::Blackout {
+            // A missing flush is the commonest bug of durability, and one run shows it.
+            return match self.roles.get(&track.role) {
+                Some(role) if role.changes_files() => URGENT,
+                _ if self.runs >= RUNS_TO_KNOW => POINTLESS,
+                _ => 1.0,
+            };
+        }
         let Some(role) = self.roles.get(&track.role).filter(|_| self.runs >= RUNS_TO_KNOW) else {
             return 1.0;
         };
         let has_point = match track.scenario {
-            Scenario::Tears | Scenario::Errors | Scenario::Filled => {
-                role.verbs.iter().any(|verb| !is_on_socket(verb) && !INPUT_CALLS.contains(&&**verb))
-            }
+            Scenario::Tears | Scenario::Errors | Scenario::Filled => role.changes_files(),
             Scenario::Elections => role.talks_to_nodes,
             Scenario::Races => role.is_concurrent,
             Scenario::Saturated | Scenario::Inputs | Scenario::Timeouts => !role.verbs.is_empty(),

@@ -39,7 +39,10 @@ static void lose_child(int signal, int is_sent) {
 
 static long sum(long count) { return count ? ids[count - 1] + sum(count - 1) : 0; }
 
-static int flush(int file) { return HAS("syncs-all") ? (sync(), 0) : HAS("syncs-disk") ? syncfs(file) : fsync(file); }
+static int flush(int file) {
+    if (HAS("never-flushes")) return 0;
+    return HAS("syncs-all") ? (sync(), 0) : HAS("syncs-disk") ? syncfs(file) : fsync(file);
+}
 
 int main(int count, char **words) {
     signal(SIGPIPE, SIG_IGN);

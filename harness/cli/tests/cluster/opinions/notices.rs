@@ -106,6 +106,25 @@ pub fn a_role_that_never_lost_power_is_named() {
     assert!(!hunt(" --faults power-loss").stderr.contains(warning));
 }
 
+pub fn the_role_with_files_loses_power_first() {
+    let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]});
+    let idle = json!({"command": ["/bin/sleep", "1000"]});
+    let keys = json!({"client": client, "roles": {"a": idle, "b": idle}});
+    let hunt = "hunt target.yaml --seeds 2 --seed 1 --parallel 1 --no-harms --no-shrink";
+    let done = Project::with("never-flushes", keys.clone()).squall(1, hunt);
+    assert_eq!(done.json["findings"][0]["choices"]["scenario"], "blackout", "{}", done.stderr);
+    Project::with("", keys).squall(0, hunt);
+}
+
+pub fn the_replay_of_a_crash_passes_only_after_its_fix() {
+    let project = restarted("segfaults");
+    let hunt = project.hunt(2, "--seeds 1 --no-harms");
+    let replay = format!("replay {}", hunt.json["notices"][0]["run"].as_str().expect("an example"));
+    assert!(project.squall(2, &replay).stderr.contains("not fixed"));
+    project.write("target.yaml", &project.read("target.yaml").replace("segfaults", ""));
+    assert!(project.squall(0, &replay).stderr.contains("did not come again"));
+}
+
 pub fn other_ends_of_children_are_no_crashes() {
     Project::new("kills-worker probes-the-processor", "losses").hunt(0, "--seeds 1 --no-harms");
     let done = Project::new("wraps", "losses").hunt(1, "--seeds 1 --no-shrink");

@@ -83,11 +83,16 @@ impl Faults<'_> {
         if [Scenario::Dense, Scenario::Requests].contains(&scenario) {
             return Some(());
         }
-        self.maintenance(plan, scenario, dice);
+        // A snapshot would save what the store itself has not flushed.
+        if scenario != Scenario::Blackout {
+            self.maintenance(plan, scenario, dice);
+        }
         plan.schedule = plan.schedule.drain(..).map(|step| self.scope.aim_step(step)).collect();
         // These need the system's own pace.
         let saves_at_stops = scenario == Scenario::Crashes && self.has_only_stops();
-        if !saves_at_stops && ![Scenario::Saturated, Scenario::Timeouts].contains(&scenario) {
+        if !saves_at_stops
+            && ![Scenario::Saturated, Scenario::Timeouts, Scenario::Blackout].contains(&scenario)
+        {
             self.background(plan, scenario, dice);
         }
         if scenario == Scenario::Random {

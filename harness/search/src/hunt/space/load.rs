@@ -86,6 +86,7 @@ impl Sizes {
                 clients: &[(4, 1), (10, 1)],
             },
             (Scenario::Errors | Scenario::Inputs, _) => Sizes { seconds: &[(12, 2), (24, 1)], ..long },
+            (Scenario::Blackout, _) => Sizes { seconds: &[(24, 1)], operations: &[(800, 1)], ..long },
             (Scenario::Requests, _) => Sizes { seconds: &[(24, 1)], operations: &[(200, 1)], ..long },
             (Scenario::Timeouts, _) => {
                 Sizes { seconds: &[(12, 1), (24, 2)], clients: random.clients, ..long }

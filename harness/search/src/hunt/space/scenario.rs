@@ -58,10 +58,12 @@ pub enum Scenario {
     Inputs,
     /// Requests between roles, their connections or their names fail.
     Requests,
+    /// All nodes of a role lose power under load, without any other fault.
+    Blackout,
 }
 
 /// The shares of a guided hunt's time, in the order of their first runs: those that are cheap and find much come first.
-pub(super) const SHARES: [(Scenario, u32); 15] = [
+pub(super) const SHARES: [(Scenario, u32); 16] = [
     (Scenario::Random, 16),
     (Scenario::Crashes, 12),
     (Scenario::Requests, 20),
@@ -77,6 +79,7 @@ pub(super) const SHARES: [(Scenario, u32); 15] = [
     (Scenario::Dense, 3),
     (Scenario::Membership, 4),
     (Scenario::Filled, 2),
+    (Scenario::Blackout, 1),
 ];
 
 /// Scenarios with their weights for plain seeds, which are 0 for those that a run cannot have.
@@ -111,6 +114,7 @@ impl fmt::Display for Scenario {
             Scenario::Timeouts => "timeouts",
             Scenario::Inputs => "inputs",
             Scenario::Requests => "requests",
+            Scenario::Blackout => "blackout",
         })
     }
 }
@@ -133,7 +137,9 @@ impl Scenario {
         if dice.given::<String>(SIZE).is_some() {
             dice.chance(SPECIAL, 0.0);
             let name: String = dice.given(Scenario::CHOICE)?;
-            let mut all = usual.iter().chain(special.iter().filter(|_| of_special > 0.0)).chain(&recent);
+            let only_guided = [(Scenario::Blackout, u32::from(faults.has("power-loss")))];
+            let special = special.iter().filter(|_| of_special > 0.0);
+            let mut all = usual.iter().chain(special).chain(&recent).chain(&only_guided);
             let (wanted, _) = all.find(|(it, weight)| *weight > 0 && it.to_string() == name)?;
             return (!dice.prefers_another(wanted.misfit(load))).then_some(*wanted);
         }
@@ -158,6 +164,7 @@ impl Scenario {
         match (self, load.checks_timeouts) {
             (Scenario::Takeovers, false) => 0.9,
             (Scenario::Crashes | Scenario::Rotation, true) => 0.6,
+            (Scenario::Blackout, true) => 1.0,
             _ => 0.0,
         }
     }
@@ -234,6 +241,10 @@ impl Scenario {
             Scenario::Timeouts => timeouts::schedule(faults, plan, dice),
             Scenario::Saturated => saturation::preempt(faults, plan, dice),
             Scenario::Filled => storage::late_crashes(faults, plan, dice),
+            Scenario::Blackout => {
+                storage::crash_all("power-loss", &[0.4, 0.9], plan);
+                Some(())
+            }
             Scenario::Crashes => crashes(faults, plan, dice),
             Scenario::Rotation => rotation(faults, plan, dice),
             Scenario::Takeovers => takeovers(faults, plan, dice),

@@ -25,7 +25,13 @@ pub(super) const CALM: &str = "crash_after_calm";
 /// Crashes all nodes a few times, once they have had time to roll their logs and fill their tables.
 pub(super) fn late_crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
     let way = dice.pick("filled.by", &faults.among([("power-loss", 3), ("torn-write", 3), ("kill", 2)]))?;
-    let crash = |at| {
+    crash_all(way, &[0.5, 0.7, 0.9], plan);
+    Some(())
+}
+
+/// Crashes all nodes at each of these shares of the run.
+pub(super) fn crash_all(way: &str, shares: &[f64], plan: &mut RunPlan) {
+    let crash = |&at| {
         step(
             way,
             json!({ "targets": ["all"] }),
@@ -33,8 +39,7 @@ pub(super) fn late_crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut D
             DOWN.min(share(plan.time_limit, 0.05)),
         )
     };
-    plan.schedule.extend([0.5, 0.7, 0.9].map(crash));
-    Some(())
+    plan.schedule.extend(shares.iter().map(crash));
 }
 
 /// In some runs of a store that may lose only recent writes, replaces all faults with one crash after a longer calm. Only

@@ -357,7 +357,7 @@ impl Support {
             && ["faults", "time_limit", "rate"].iter().all(|key| open.has(key));
         let is_calm = MayLose::of(&*target)
             .is_some_and(|may| may_wait && storage::crash_after_calm(may, &faults, &mut plan, dice));
-        if wishes.failpoints && !is_calm && !is_swept {
+        if wishes.failpoints && !is_calm && !is_swept && scenario != Scenario::Blackout {
             faults.sharpen(&mut plan, wishes.threads, dice);
             if !dice.is_older() {
                 storage::age(&mut plan, dice);

@@ -8,6 +8,7 @@ pub(crate) mod calm;
 pub(crate) mod criteria;
 pub(crate) mod final_phase;
 pub(crate) mod floors;
+mod odds;
 pub(crate) mod opening;
 mod preparation;
 pub(crate) mod progress;

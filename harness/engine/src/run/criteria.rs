@@ -6,13 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use super::odds::Odds;
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
-
-/// A series of failures is no chance if a working function would give it with at most this probability, or if it is this long.
-const CHANCE_MAX: f64 = 1e-4;
-const ATTEMPTS_ENOUGH: u32 = 60;
 
 /// Something that a working cluster does, the most general first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +18,7 @@ pub(crate) enum Criterion {
     Succeed,
     /// Some operation of a built-in workload that is not a read succeeds.
     Write,
-    /// An operation that the client program defines succeeds, or is refused as it was before any fault.
+    /// An operation that the client program defines succeeds, or is refused as it often was, also before any fault.
     Answer(Arc<str>),
     /// A node answers. This is asked only if all did before the first fault, because otherwise they take turns.
     Node(usize),
@@ -42,28 +39,6 @@ pub(crate) struct Misses {
     is_recent: bool,
 }
 
-/// How a function has fared up to its last success.
-#[derive(Clone, Copy, Debug, Default)]
-struct Odds {
-    ok: u32,
-    declined: u32,
-    declined_since: u32,
-}
-
-impl Odds {
-    /// Whether so many declined attempts after the faults may be chance. Of a function that has never worked, all attempts count.
-    fn allow(self, series: u32) -> bool {
-        let length = if self.ok == 0 { self.declined_since } else { series };
-        length < ATTEMPTS_ENOUGH && self.of_series(length) > CHANCE_MAX
-    }
-
-    /// The probability that so many attempts in a row are declined, by Laplace's rule of succession.
-    fn of_series(self, length: u32) -> f64 {
-        let declined = (0..length).map(|earlier| f64::from(self.declined) + f64::from(earlier));
-        declined.map(|it| (it + 1.0) / (it + f64::from(self.ok) + 2.0)).product()
-    }
-}
-
 #[derive(Debug, Default)]
 struct State {
     /// For each function of a client program.
@@ -76,8 +51,6 @@ struct State {
     tried: BTreeSet<Criterion>,
     /// The nodes on which an operation succeeded before the first fault.
     serving: BTreeSet<usize>,
-    /// The functions that were refused before the first fault.
-    refusable: BTreeSet<Arc<str>>,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
 }
@@ -101,23 +74,17 @@ impl RecoveryCriteria {
         let state = &mut *self.state();
         let has_timed_out = meta.is_some_and(|meta| meta.row.as_deref() == Some("op-timeout"));
         let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
-        if op.on == OWN {
-            let odds = state.odds.entry(op.f.clone()).or_default();
-            odds.declined_since += u32::from(is_declined);
-            if is_ok {
-                *odds = Odds {
-                    ok: odds.ok + 1,
-                    declined: odds.declined + odds.declined_since,
-                    declined_since: 0,
-                };
-            }
-        }
-        state.refusable.extend((is_refused && is_calm).then(|| op.f.clone()));
+        let error = meta.and_then(|meta| meta.error.as_deref()).unwrap_or_default();
         let of_operation = match op.on {
-            OWN => Some((
-                Criterion::Answer(op.f.clone()),
-                is_ok || is_refused && state.refusable.contains(&op.f) && state.odds[&op.f].ok > 0,
-            )),
+            OWN => {
+                let odds = state.odds.entry(op.f.clone()).or_default();
+                if is_ok {
+                    odds.add_success();
+                } else if is_declined {
+                    odds.add_failure(error, is_calm);
+                }
+                Some((Criterion::Answer(op.f.clone()), is_ok || is_refused && odds.is_usual(error)))
+            }
             _ => (!op.read_only).then_some((Criterion::Write, is_ok)),
         };
         state.serving.extend((is_ok && is_calm).then_some(node));
@@ -134,9 +101,9 @@ impl RecoveryCriteria {
                 misses.declined += u32::from(is_declined);
                 misses.may_be_chance = matches!(criterion, Criterion::Answer(_))
                     && misses.declined == misses.count
-                    && state.odds[&op.f].allow(misses.count);
+                    && state.odds[&op.f].allow(misses.count, error);
                 misses.refused += u32::from(is_refused);
-                misses.last_error = meta.and_then(|meta| meta.error.clone()).unwrap_or_default();
+                error.clone_into(&mut misses.last_error);
                 misses.is_recent = true;
             }
         }
@@ -192,7 +159,7 @@ mod tests {
 
     use super::*;
 
-    /// A word is an operation (`r`ead, `w`rite or `o`wn), its node, and `+` for ok, `-` for fail or `?` for info.
+    /// A word is an operation (`r`ead, `w`rite or `o`wn), its node, and `+` for ok, `-` or `!` for two kinds of fail, or `?` for info.
     fn play(criteria: &RecoveryCriteria, words: &str, is_calm: bool) {
         for word in words.split_whitespace().map(str::as_bytes) {
             let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
@@ -200,6 +167,7 @@ mod tests {
             let completion = match word[2] {
                 b'+' => Completion::ok(1),
                 b'-' => Completion::fail("row", "no"),
+                b'!' => Completion::fail("row", "closed"),
                 _ => Completion::info("row", "silence"),
             };
             criteria.observe(&op, usize::from(word[1] - b'0'), &completion, is_calm);
@@ -242,6 +210,15 @@ mod tests {
         assert!(!may_be_chance("o0- o0- o0- o0+", 5, "o0-", 80));
         assert!(!may_be_chance("o0- o0- o0- o0+", 5, "o0?", 5), "these got no answer");
         assert!(!may_be_chance("o0+", 20, "o0-", 5));
+    }
+
+    #[test]
+    fn only_a_usual_refusal_counts_as_an_answer() {
+        let (stall, many) = (Some(Criterion::Answer("f".into())), " o0+".repeat(30));
+        assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0-"), None);
+        assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0!"), stall, "it has another reason");
+        assert_eq!(missed(&format!("o0-{many}"), "r0+ o0-"), stall, "it was an exception");
+        assert_eq!(missed(&format!("{many} o0-"), "r0+ o0-"), None, "sold out before the faults");
     }
 
     #[test]

@@ -81,7 +81,8 @@ impl ActiveRun<'_> {
         } else if !missed.is_empty() {
             self.note_each("refusing", &missed, |what, misses| {
                 let attempts = attempts(misses, seconds);
-                format!("every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result")
+                let does = if misses.refused > 0 { "is refused" } else { "fails" };
+                format!("every {what} {does} now ({attempts}); if a refusal is a right answer, return it as a result")
             })
         } else if has_clients && !criteria.has_served() {
             let cause = (!never.is_empty() || !is_virtual && !is_spoilt).then_some(NEVER_SERVED);

@@ -365,6 +365,7 @@ impl<'a> Driver<'a> {
                 return Ok(false);
             } else if kind == AGAIN {
                 conclude(false);
+                self.judge.count_kill(&command.name, &execution);
                 self.judge.doubt_if_unclear(&command.name, &execution);
             }
             tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
@@ -389,22 +390,23 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Runs one final command only, because such a command may destroy what it checks. Without any, a driver must show
-    /// that the system works again.
+    /// Runs one final command only, because such a command may destroy what it checks. It may only read, so a driver that
+    /// has not passed since an outage must first show that the system works again. Without final commands, any driver must.
     async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
         let all = self.of(&[Kind::Eventually, Kind::Finally]);
+        let mut drivers = self.of(&[Kind::Parallel, Kind::Serial]);
+        drivers.retain(|driver| self.judge.has_passed(&driver.name));
+        let failing = drivers.iter().find(|driver| self.judge.is_failing(&driver.name));
+        if let Some(driver) = failing.or(drivers.first().filter(|_| all.is_empty())) {
+            self.until_passed(AGAIN, driver, limit).await?;
+        }
         match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
             Some(command) => {
                 self.judge.expect(FINALLY, &command.name, NOT_RUN);
                 self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
                 self.once(command).await?;
             }
-            None if all.is_empty() => {
-                let drivers = self.of(&[Kind::Parallel, Kind::Serial]);
-                if let Some(driver) = drivers.iter().find(|driver| self.judge.has_passed(&driver.name)) {
-                    self.until_passed(AGAIN, driver, limit).await?;
-                }
-            }
+            None if all.is_empty() => {}
             None => self.judge.expect(
                 ANY_FINAL.0,
                 ANY_FINAL.1,

@@ -31,6 +31,8 @@ struct Tally {
     /// Failures and timeouts that prove nothing, and the last of them.
     tolerated: u32,
     last_tolerated: String,
+    /// Whether none has passed since that one.
+    is_failing: bool,
     /// Executions that were killed, also by their timeout.
     killed: u32,
     timed_out: u32,
@@ -72,6 +74,16 @@ impl Judge {
         self.tallies().get(name).is_some_and(|tally| tally.passed > 0)
     }
 
+    /// Whether a driver has not passed since its last outage. One that also fails without faults may just have nothing to do.
+    pub fn is_failing(&self, name: &str) -> bool {
+        self.tallies().get(name).is_some_and(|tally| tally.is_failing && !tally.has_failed_when_calm)
+    }
+
+    pub fn count_kill(&self, name: &str, execution: &Execution) {
+        self.tallies().entry(name.to_owned()).or_default().killed +=
+            u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
+    }
+
     /// Whether every driver that was started has ended by itself.
     pub fn none_was_killed(&self) -> bool {
         self.tallies().values().all(|tally| tally.killed == 0)
@@ -102,9 +114,9 @@ impl Judge {
 
     /// Judges an execution of a driver. `is_calm` says that no fault had begun when it ended.
     pub fn driver(&self, name: &str, execution: &Execution, is_calm: bool) {
+        self.count_kill(name, execution);
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
-        tally.killed += u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
         tally.timed_out += u32::from(execution.ended == Ended::TimedOut);
 
         tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
@@ -127,7 +139,7 @@ impl Judge {
         let has_regressed = self.is_workload && is_calm && tally.passed > 0;
         match execution.ended {
             Ended::Passed => {
-                tally.passed += 1;
+                (tally.passed, tally.is_failing) = (tally.passed + 1, false);
                 if tally.passed == 1 {
                     self.satisfy(DRIVER, name);
                     self.warn_of_skips(name, execution);
@@ -158,7 +170,7 @@ impl Judge {
                 self.doubt_if_unclear(name, execution);
             }
             Ended::Failed(_) | Ended::Skipped | Ended::TimedOut => {
-                tally.tolerated += 1;
+                (tally.tolerated, tally.is_failing) = (tally.tolerated + 1, true);
                 tally.last_tolerated = execution.summary();
                 if tally.passed == 0 && tally.tolerated <= FAILURES_MAX {
                     self.expect(DRIVER, name, &tally.last_tolerated);

@@ -44,9 +44,9 @@ async fn is_back(deployment: &Deployment, node: usize) -> bool {
 }
 
 impl Comebacks {
-    /// How often each node has been killed.
+    /// How often each node has been killed, or has given up.
     pub fn kills(deployment: &Deployment) -> Vec<u64> {
-        (0..deployment.nodes.len()).map(|node| deployment.kills(node)).collect()
+        (0..deployment.nodes.len()).map(|node| deployment.deaths(node)).collect()
     }
 
     fn awaited(&self) -> MutexGuard<'_, BTreeMap<usize, u64>> {
@@ -59,7 +59,7 @@ impl Comebacks {
         let calm = async {
             // Another lane may have restarted a node only just now, and does not count it as slow yet.
             for node in (0..deployment.nodes.len()).filter(|_| deployment.target.described().is_some()) {
-                let (kills, begun) = (deployment.kills(node), tokio::time::Instant::now());
+                let (kills, begun) = (deployment.deaths(node), tokio::time::Instant::now());
                 let is_starting = || {
                     deployment.is_free(node) && self.awaited().get(&node).is_none_or(|known| *known < kills)
                 };
@@ -92,14 +92,14 @@ impl Comebacks {
         if deployment.target.described().is_none() {
             return false;
         }
-        let victims = (0..kills.len()).filter(|node| deployment.kills(*node) != kills[*node]);
+        let victims = (0..kills.len()).filter(|node| deployment.deaths(*node) != kills[*node]);
         let (restarted, mut is_counted) = (tokio::time::Instant::now(), false);
         let followed = async {
             tokio::time::sleep(OFF_MIN).await;
             // Other faults can keep a node from being ready, which does not make it a slow starter.
             let mut unexplained = Duration::ZERO;
             for node in victims {
-                let kills = deployment.kills(node);
+                let kills = deployment.deaths(node);
                 while !is_back(deployment, node).await && restarted.elapsed() < deployment.ready_limit {
                     if !std::mem::replace(&mut is_counted, true) {
                         self.slow.fetch_add(1, Ordering::Relaxed);

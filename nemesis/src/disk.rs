@@ -131,6 +131,9 @@ impl<H: DiskHarm> Validate for OnDisk<H> {
     }
 }
 
+/// The faults that tell a program of an error.
+pub(crate) const DISK_ERRORS: [&str; 3] = ["disk-error", "disk-full", "failpoint-error"];
+
 /// The provider capabilities that disk faults need.
 pub(crate) fn disks() -> BTreeSet<Capability> {
     [Capability::Nodes, Capability::Disk].into()
@@ -150,10 +153,8 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     let may = |group: &Group<'_>| deployment.excuses.within_minority_of(&wanted, group.nodes(all));
     let may: Vec<usize> = Group::all(target).iter().flat_map(may).collect();
     // A single node that is told of each error must not acknowledge what it has not stored.
-    let must_survive = |node: &usize| {
-        Group::of(target, *node).nodes(all).len() == 1
-            && ["disk-error", "disk-full", "failpoint-error"].contains(&fault)
-    };
+    let must_survive =
+        |node: &usize| Group::of(target, *node).nodes(all).len() == 1 && DISK_ERRORS.contains(&fault);
     if field::<bool>(plan, "bounded")? {
         return Ok(may.into_iter().chain(wanted.into_iter().filter(must_survive)).collect());
     }

@@ -29,6 +29,7 @@ use squall_engine::{Deployment, Error};
 use tokio::task::JoinSet;
 
 use crate::comebacks::Comebacks;
+use crate::disk::DISK_ERRORS;
 use crate::inject::{Origin, Planned, fits, join_all, perform};
 use crate::timing::Timing;
 
@@ -173,7 +174,10 @@ fn draw(fault: &dyn Fault, rng: &mut Rng, deployment: &Deployment) -> Plan {
 }
 
 fn restarts_nodes(fault: &dyn Fault) -> bool {
-    fault.name() == "kill" || fault.variations().includes.iter().any(|it| it == "kill")
+    // Many programs exit after an error of their disk.
+    DISK_ERRORS.contains(&fault.name())
+        || fault.name() == "kill"
+        || fault.variations().includes.iter().any(|it| it == "kill")
 }
 
 /// Names of the faults that are proven to have taken effect.

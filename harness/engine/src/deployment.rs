@@ -97,6 +97,8 @@ pub struct Deployment {
     pub(crate) lives: Vec<crate::deployment::losses::Life>,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
+    /// How often each node was started again after a fault had let it give up.
+    revivals: Vec<AtomicU64>,
     awaited: Mutex<Option<String>>,
     // Undo actions that failed when their fault ended; healing retries them.
     owed: Mutex<Vec<Arc<dyn Undo>>>,
@@ -148,6 +150,7 @@ impl Deployment {
         Deployment {
             holds: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             wants: nodes.iter().map(|_| AsyncMutex::default()).collect(),
+            revivals: nodes.iter().map(|_| AtomicU64::default()).collect(),
             kills: nodes.iter().map(|_| AtomicU64::default()).collect(),
             lives: nodes.iter().map(|_| Default::default()).collect(),
             excuses: Excuses::default(),
@@ -360,6 +363,12 @@ impl Deployment {
         self.kills[node].load(Ordering::Relaxed)
     }
 
+    /// A number that grows whenever a fault kills the node, or has made it exit.
+    #[doc(hidden)]
+    pub fn deaths(&self, node: usize) -> u64 {
+        self.kills(node) + self.revivals[node].load(Ordering::Relaxed)
+    }
+
     /// Restarts programs that exited, unless a fault keeps the node down or paused. Returns whether any were
     /// started.
     pub async fn revive(&self, node: usize) -> Result<bool, Error> {
@@ -367,6 +376,7 @@ impl Deployment {
         let ended = self.running(node) < self.programs(node).len();
         let free = holds.down.is_empty() && holds.paused.is_empty();
         if ended && free {
+            self.revivals[node].fetch_add(self.excuses.now(node).into(), Ordering::Relaxed);
             self.start(node).await?;
         }
         Ok(ended && free)

@@ -5,7 +5,10 @@ use std::fs::File;
 
 use elf::endian::LittleEndian;
 use elf::{ElfStream, abi};
-use gimli::{BaseAddresses, CfaRule, EhFrame, EhFrameHdr, RegisterRule, UnwindContext, UnwindSection as _};
+use gimli::{
+    BaseAddresses, CfaRule, CieOrFde, EhFrame, EhFrameHdr, EndianSlice, RegisterRule, UnwindContext,
+    UnwindSection as _,
+};
 use squall_facts::activity::Location;
 use squall_kernel::arch::StackFrame;
 
@@ -24,8 +27,10 @@ pub(super) struct Binary {
     functions: Vec<Function>,
     /// The address and the contents of `.eh_frame`.
     frames: (u64, Vec<u8>),
-    /// The same of `.eh_frame_hdr`, without which each lookup reads all frames.
+    /// The same of `.eh_frame_hdr`.
     index: (u64, Vec<u8>),
+    /// A static program often lacks that, and gets this instead: the first address and the offset of each entry, in order.
+    own_index: OnceCell<Vec<(u64, usize)>>,
     is_go: bool,
     /// The address of Go's list of goroutines.
     pub goroutines: Option<u64>,
@@ -63,6 +68,7 @@ impl Binary {
             functions,
             frames,
             index,
+            own_index: OnceCell::new(),
             is_go: table.is_some(),
             goroutines,
             file,
@@ -123,7 +129,11 @@ impl Binary {
         let index = EhFrameHdr::new(&self.index.1, gimli::LittleEndian).parse(&bases, 8).ok();
         let entry = match index.as_ref().and_then(|index| index.table()) {
             Some(index) => index.fde_for_address(&table, &bases, at, EhFrame::cie_from_offset),
-            None => table.fde_for_address(&bases, at, EhFrame::cie_from_offset),
+            None => {
+                let all = self.own_index.get_or_init(|| index_of(&table, &bases));
+                let (_, offset) = all[..all.partition_point(|(from, _)| *from <= at)].last()?;
+                table.fde_from_offset(&bases, (*offset).into(), EhFrame::cie_from_offset)
+            }
         };
         let row = entry.ok()?.unwind_info_for_address(&table, &bases, &mut context, at).ok()?;
         let CfaRule::RegisterAndOffset { register, offset } = *row.cfa() else { return None };
@@ -137,4 +147,19 @@ impl Binary {
         let pc = saved(UNWINDING.return_address).or(frame.link)?;
         Some(StackFrame { pc, sp, fp: saved(UNWINDING.fp).unwrap_or(frame.fp), link: None })
     }
+}
+
+fn index_of(
+    table: &EhFrame<EndianSlice<'_, gimli::LittleEndian>>,
+    bases: &BaseAddresses,
+) -> Vec<(u64, usize)> {
+    let (mut entries, mut all) = (table.entries(bases), Vec::new());
+    while let Ok(Some(entry)) = entries.next() {
+        if let CieOrFde::Fde(partial) = entry {
+            let parsed = partial.parse(EhFrame::cie_from_offset).ok().filter(|it| it.len() > 0);
+            all.extend(parsed.map(|it| (it.initial_address(), it.offset())));
+        }
+    }
+    all.sort_unstable();
+    all
 }

@@ -412,7 +412,7 @@ impl Replay<'_> {
         self.summary.explanation = Some(match now {
             Some(now) => format!("not fixed: {}", now.in_short()),
             None => format!(
-                "this did not come again: {}\none run proves no fix; hunt again with `--from`",
+                "this did not come again: {}\none run proves no fix; hunt again with `--from`, for as long as before",
                 before.in_short()
             ),
         });

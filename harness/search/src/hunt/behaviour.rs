@@ -122,7 +122,8 @@ impl Behaviour {
         if track.scenario == Scenario::Blackout {
             // A missing flush is the commonest bug of durability, and one run shows it.
             return match self.roles.get(&track.role) {
-                Some(role) if role.changes_files() => URGENT,
+                // Only a simulation shows who writes.
+                Some(role) if role.changes_files() || self.runs == 0 => URGENT,
                 _ if self.runs >= RUNS_TO_KNOW => POINTLESS,
                 _ => 1.0,
             };

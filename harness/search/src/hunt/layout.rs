@@ -40,7 +40,7 @@ impl Layout {
         let part = |scope: &str, label: String, nodes: Range<usize>| Part {
             scope: scope.to_owned(),
             label,
-            faults: space.drawable(plan, scope, nodes.len()),
+            faults: space.drawable(&*target, plan, scope, nodes.len()),
             nodes,
         };
         let prefix = if space.has_several_targets() { format!("{}/", target.name()) } else { String::new() };

@@ -20,6 +20,8 @@ use crate::run::signature::has_only_lines;
 const NOTICES_MAX: usize = 30;
 /// The check that is unknown if a program needed a call that is not simulated.
 pub(super) const SIMULATION: &str = "simulation";
+/// What follows the target in the signature of a stall.
+pub(super) const STALL: &str = "stall/";
 const OTHERS: &str = "others of this kind";
 
 /// What one run has shown.
@@ -69,7 +71,7 @@ impl Mishaps {
         }));
         notices.extend(
             stalls(history)
-                .map(|(name, text)| notice(NoticeKind::Stall, text, Some(format!("stall/{name}")))),
+                .map(|(name, text)| notice(NoticeKind::Stall, text, Some(format!("{STALL}{name}")))),
         );
         notices.extend(
             blind_spots(history, run)

@@ -11,6 +11,7 @@ use squall_facts::faults::Trait;
 use super::effects::planned;
 use super::space::{Choices, Space};
 use crate::experiment::with_start_seed;
+use crate::run::logs::mix;
 
 /// Faults that may be added at any moment, if the run already lets them hit any nodes.
 const ADDABLE: [&str; 4] = ["kill", "pause", "partition", "power-loss"];
@@ -55,6 +56,11 @@ pub(super) struct Conditions {
     provider: String,
     length: Duration,
     workload: String,
+    /// Digests of the options of the target, and of those of the workload.
+    options: Option<[u64; 2]>,
+    /// The operations per second, clients and nodes.
+    #[serde(default)]
+    load: (u64, u32, u32),
 }
 
 impl Conditions {
@@ -64,6 +70,8 @@ impl Conditions {
             provider: plan.provider.name().to_owned(),
             length: plan.time_limit,
             workload: plan.workload.name.clone(),
+            options: Some([&plan.target, &plan.workload].map(|it| mix(0, it.options.to_string().as_bytes()))),
+            load: (plan.rate.0.map_or(u64::MAX, |rate| rate.ceil() as u64), plan.workers, plan.nodes),
         }
     }
 }
@@ -101,6 +109,10 @@ impl Recipe {
             (first.provider != now.provider).then(|| format!("the provider `{}`", first.provider)),
             (first.workload != now.workload).then(|| format!("the workload `{}`", first.workload)),
             (first.length > now.length).then(|| format!("its length of {:?}", first.length)),
+            (first.options.is_some() && first.options != now.options).then(|| "the same options".to_owned()),
+            (first.load.0 > now.load.0).then(|| "as high a rate".to_owned()),
+            (first.load.1 > now.load.1).then(|| format!("its {} clients", first.load.1)),
+            (first.load.2 > now.load.2).then(|| format!("its {} nodes", first.load.2)),
         ];
         lacks.into_iter().flatten().next()
     }

@@ -12,7 +12,7 @@ use super::cause::cause;
 use super::causes::symptom_of;
 use super::guide::Guide;
 use super::known::Known;
-use super::mishaps::SIMULATION;
+use super::mishaps::{SIMULATION, STALL};
 use super::recipe::Recipe;
 use super::record::Record;
 use super::verdict::{failed_starts, may_be_finding};
@@ -102,6 +102,10 @@ fn could_show(run: &RunResult, finding: Option<&Finding>) -> bool {
         || run.outcome != RunOutcome::Error && is_checked && run.liveness.recovered != Some(false)
 }
 
+fn is_stall(signature: &str) -> bool {
+    signature.split_once('/').is_some_and(|(_, rest)| rest.starts_with(STALL))
+}
+
 /// Keeps the recipe of a run with a doubt, and closes what the run has shown or could have shown. Returns whether that covers all
 /// that it was to retry.
 pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, observed, .. }: &Attempt) -> bool {
@@ -110,11 +114,14 @@ pub(super) fn settle(record: &mut Record, Attempt { pick, run, naming, observed,
         &observed.mishaps.notices,
         observed.reasons.iter().any(Reason::may_be_violation),
     ));
+    // A few failures in a row leave the recovery undecided without a notice.
+    let may_still_stall = run.liveness.recovered.is_none() && !doubted.iter().any(|it| is_stall(it));
     let due = state.examples.iter().filter(|(_, it)| !pick.is_fresh() && it.id == pick.recipe.id);
     let (settled, open): (Vec<_>, Vec<_>) = due.map(|(name, _)| name).partition(|name| {
         doubted.contains(name)
             || observed.symptoms.iter().any(|it| symptom_of(&it.signature) == symptom_of(name))
-            || could_show(run, report.findings.iter().find(|it| it.signature == **name))
+            || !(may_still_stall && is_stall(name))
+                && could_show(run, report.findings.iter().find(|it| it.signature == **name))
     });
     let is_complete = open.is_empty();
     let is_faithful = pick.recipe.lack(&pick.plan).is_none();

@@ -99,7 +99,9 @@ impl HuntReport {
         let loses_data = |faults: &BTreeSet<String>| faults.iter().any(|it| Trait::CutsPower.is_of(it));
         let writes = |role: &str| {
             let mut places = self.tried.places.iter().filter(|it| it.role == role);
-            places.any(|it| it.name.starts_with("write ") || it.name.starts_with("flush "))
+            // Only a simulation shows who writes.
+            self.provider != "simulated"
+                || places.any(|it| it.name.starts_with("write ") || it.name.starts_with("flush "))
         };
         let spared = self
             .tried

@@ -33,6 +33,7 @@ use squall_campaign::campaign::{Campaign, Dropped, Expect, RunPlan};
 use squall_campaign::internal::descriptions;
 use squall_campaign::run::{Fitted, fit};
 use squall_cluster::Provider;
+use squall_engine::protocol::Target;
 
 use super::effects::planned;
 use crate::run::logs::mix;
@@ -244,9 +245,15 @@ impl<'a> Space<'a> {
     }
 
     /// The faults that a hunt can aim at a role with so many `replicas` in runs like this one.
-    pub fn drawable(&self, plan: &RunPlan, role: &str, replicas: usize) -> BTreeSet<&'static str> {
+    pub fn drawable(
+        &self,
+        target: &dyn Target,
+        plan: &RunPlan,
+        role: &str,
+        replicas: usize,
+    ) -> BTreeSet<&'static str> {
         let own = self.targets.iter().find(|it| it.target.name == plan.target.name);
-        own.map(|it| it.drawable(plan, role, replicas)).unwrap_or_default()
+        own.map(|it| it.drawable(target, plan, role, replicas)).unwrap_or_default()
     }
 
     /// Whether the sweep may use this fault in runs like this one.

@@ -165,7 +165,13 @@ impl Support {
     }
 
     /// The faults that a hunt can aim at a role of a run that has so many `replicas`, or at all its nodes.
-    pub fn drawable(&self, plan: &RunPlan, role: &str, replicas: usize) -> BTreeSet<&'static str> {
+    pub fn drawable(
+        &self,
+        target: &dyn Target,
+        plan: &RunPlan,
+        role: &str,
+        replicas: usize,
+    ) -> BTreeSet<&'static str> {
         let scope = self.scopes.get(role).or(self.scopes.values().next().filter(|_| self.scopes.len() == 1));
         let is_drawn = |fault: &&Supported| {
             let least = fault.variations.nodes_min;
@@ -176,6 +182,7 @@ impl Support {
             };
             fits && (fault.variations.weight > 0 || Trait::Interception.is_of(fault.name))
                 && self.survives(fault, &plan.target)
+                && !loses_unchecked(fault, target, plan.workload.name == PREFIX)
         };
         scope.into_iter().flat_map(|(faults, _)| faults).filter(is_drawn).map(|fault| fault.name).collect()
     }
@@ -288,10 +295,8 @@ impl Support {
         let (scope, has_scenarios) =
             if open.has("faults") { Scope::draw(&*target, dice) } else { (Scope::whole(&*target), false) };
         let (supported, tasks) = self.scopes.get(scope.name())?;
-        // Only one workload knows what a store with a weaker promise may lose.
-        let lossy = MayLose::of(&*target).filter(|_| parts != [PREFIX]).map(MayLose::fault);
         let is_survived = |fault: &&Supported| {
-            self.survives(fault, &plan.target) && fault.harms().all(|harm| Some(harm) != lossy)
+            self.survives(fault, &plan.target) && !loses_unchecked(fault, &*target, parts == [PREFIX])
         };
         let survived = || supported.iter().filter(is_survived);
         let is_error = |name: &&str| plan.nodes == 1 && errors::ERRORS.iter().any(|(error, _)| error == name);
@@ -422,4 +427,9 @@ fn combination(target: &str, workloads: &[String], plan: &RunPlan) -> String {
     let name = format!("{target}-{}-{}", joined(&mut workloads.iter()), joined(&mut faults.map(|f| &f.name)));
     let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '+');
     name.chars().map(|c| if is_safe(c) { c } else { '_' }).take(180).collect()
+}
+
+/// Whether the fault may take writes of a store with a weaker promise. Only the workload `prefix` knows which.
+fn loses_unchecked(fault: &Supported, target: &dyn Target, is_prefix: bool) -> bool {
+    !is_prefix && MayLose::of(target).is_some_and(|may| fault.harms().any(|harm| harm == may.fault()))
 }

@@ -72,6 +72,7 @@ fn add_failpoints(anomaly: &mut Anomaly, history: &History) {
     let (until, node) = match (last, at_seconds) {
         (Some(last), _) => (history.op(*last as usize).end, None),
         (None, Some(at)) => ((at * 1e9) as u64, node),
+        (None, None) if anomaly.kind == crate::fold::NOT_RECOVERED => (u64::MAX, None),
         (None, None) => return,
     };
     let hits = history.notes.iter().rev().filter(|note| {

@@ -79,17 +79,22 @@ impl Campaign {
         })
     }
 
-    /// A warning if described targets are left with the faults of the built-in campaign, which end no program.
+    /// A warning if described targets are left with default faults that end no program, or lose no write.
     #[doc(hidden)]
     pub fn warning_of_untested_crashes(&self, registry: &Registry) -> Option<String> {
         let is_described = |it: &Choice| {
             registry.make_target(&it.name, &it.options).is_ok_and(|it| it.described().is_some())
         };
-        (self.has_built_in_faults() && self.targets.iter().any(is_described)).then(|| {
-            format!(
-                "{UNTESTED}crashes, because the default faults are partitions and clocks; use `--faults kill,power-loss`, or hunt"
-            )
-        })
+        let has = |name: &str| self.faults.iter().flatten().any(|it| it.name == name);
+        let what = if self.has_built_in_faults() {
+            "crashes, because the default faults are partitions and clocks"
+        } else if self.faults_may_drop && has("kill") && !has("power-loss") {
+            "durability, because a kill loses nothing that a program has written to a file"
+        } else {
+            return None;
+        };
+        let warning = format!("{UNTESTED}{what}; use `--faults kill,power-loss`, or hunt");
+        self.targets.iter().any(is_described).then_some(warning)
     }
 
     fn has_built_in_faults(&self) -> bool {

@@ -20,13 +20,14 @@ pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
     if args.file.is_none() && args.time_limit.is_none() {
         campaign.choose_length();
     }
+    let mut gaps = Vec::new();
     if args.file.is_none() {
-        let unsent = campaign.warning_of_unsent_operations(registry).filter(|_| args.workload.is_empty());
-        for warning in unsent.into_iter().chain(campaign.warning_of_untested_crashes(registry)) {
-            say(&format!("warning: {warning}"));
-        }
+        gaps.extend(campaign.warning_of_unsent_operations(registry).filter(|_| args.workload.is_empty()));
+        gaps.extend(campaign.warning_of_untested_crashes(registry));
     }
+    let say_gaps = || gaps.iter().for_each(|gap| say(&format!("warning: {gap}")));
     if args.check {
+        say_gaps();
         let fitted = check(registry, &mut campaign)?;
         say_dropped(&fitted.dropped);
         preview(registry, &campaign, &fitted.plans, args.format)?;
@@ -39,7 +40,12 @@ pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
     {
         return Ok(Exit::Interrupted);
     }
-    run_campaign(registry, campaign, args)
+    let exit = run_campaign(registry, campaign, args)?;
+    // They qualify the verdict, and would have scrolled away if they came before the run.
+    if exit == Exit::Valid {
+        say_gaps();
+    }
+    Ok(exit)
 }
 
 /// Gives the campaign a rate that its targets sustain. False if that was interrupted.

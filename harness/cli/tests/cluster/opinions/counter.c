@@ -55,6 +55,7 @@ int main(int count, char **words) {
     if (HAS("sometimes-exits") && !is_restarted && die % 4 == 0) return 1;
     if (HAS("segfaults") && is_restarted && !mkdir("crashed", 0777)) raise(SIGSEGV);
     if (HAS("exits-once") && is_restarted && !mkdir("crashed", 0777)) return 3;
+    if (HAS("cannot-restart") && is_restarted) pause();
     if (HAS("aborts-at-a-stop")) signal(SIGTERM, crash);
     if (HAS("probes-the-processor") && !is_restarted) lose_child(SIGILL, 0);
     if (HAS("from-the-start") && !is_restarted && die % 4 == 0) mkdir("unlucky", 0777);

@@ -77,7 +77,11 @@ pub fn no_later_hunt_forgets_a_crash() {
     project.hunt(2, "--seeds 8 --no-guidance --shard 2/2");
     is_retried("--shard 2/2 --from store --store own");
     is_retried("--shard 2/2 --resume");
-    for milder in [CAMPAIGN.replace("kill", "pause"), CAMPAIGN.replace("1s\n", "900ms\n")] {
+    for milder in [
+        CAMPAIGN.replace("kill", "pause"),
+        CAMPAIGN.replace("1s\n", "900ms\n"),
+        CAMPAIGN.replace("rate: 40", "rate: 35"),
+    ] {
         project.write("campaign.yaml", &milder);
         let faulty = project.read("target.yaml");
         project.write("target.yaml", &faulty.replace("sometimes-crashes", ""));
@@ -104,6 +108,8 @@ pub fn a_role_that_never_lost_power_is_named() {
         |flags: &str| project.squall(0, &format!("hunt target.yaml --seeds 1 --seed 1 --no-harms{flags}"));
     project.shows(&hunt(""), warning);
     assert!(!hunt(" --faults power-loss").stderr.contains(warning));
+    project.write("target.yaml", &project.read("target.yaml").replacen('{', r#"{"may_lose": "any", "#, 1));
+    assert!(!hunt("").stderr.contains(warning), "it has promised nothing");
 }
 
 pub fn the_role_with_files_loses_power_first() {
@@ -114,6 +120,43 @@ pub fn the_role_with_files_loses_power_first() {
     let done = Project::with("never-flushes", keys.clone()).squall(1, hunt);
     assert_eq!(done.json["findings"][0]["choices"]["scenario"], "blackout", "{}", done.stderr);
     Project::with("", keys).squall(0, hunt);
+}
+
+pub fn a_default_run_ends_with_what_it_has_not_tested() {
+    let project = Project::new("never-flushes", "losses");
+    let run = "run target.yaml --provider simulated --seed 1 --rate 20";
+    let said = project.squall(0, run).stderr;
+    assert!(said.lines().last().is_some_and(|it| it.contains("not tested: durability")), "{said}");
+    project.squall(1, &format!("{run} --faults kill,power-loss"));
+}
+
+pub fn a_failed_recovery_names_its_failpoints() {
+    let project = Project::new("cannot-restart", "losses");
+    project.write(
+        "campaign.yaml",
+        &CAMPAIGN.replace("kill, for: 100ms", "{failpoint-kill: {before: flush}}, for: 500ms"),
+    );
+    let done = project.squall(1, "run campaign.yaml --provider simulated --seed 1");
+    assert!(done.stderr.contains("Latest failpoints: at "), "{}", done.stderr);
+}
+
+pub fn real_nodes_lose_power_early() {
+    let hunt = "hunt target.yaml --provider local --seed 1 --no-harms --no-shrink --seeds";
+    let project = Project::new("never-flushes", "losses");
+    project.shows(&project.squall(0, &format!("{hunt} 1")), "survive a power loss");
+    project.squall(1, &format!("{hunt} 2"));
+}
+
+pub fn another_option_closes_no_crash() {
+    let project = Project::with("{option.flaw}", json!({"options": {"flaw": "none"}}));
+    let hunt = |code, flaw: &str, flags: &str| {
+        let target = format!("{{./target.yaml: {{flaw: {flaw}}}}}");
+        project.write("campaign.yaml", &CAMPAIGN.replace("./target.yaml", &target));
+        project.hunt(code, &format!("--no-guidance --no-harms {flags}"))
+    };
+    hunt(2, "sometimes-crashes", "--seeds 8");
+    project.shows(&hunt(0, "none", "--seeds 1 --from store"), "no longer has the same options");
+    hunt(2, "sometimes-crashes", "--seeds 1 --from store");
 }
 
 pub fn the_replay_of_a_crash_passes_only_after_its_fix() {

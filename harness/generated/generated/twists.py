@@ -190,6 +190,11 @@ TWISTS: dict[str, Twist] = {
         )
         for name in ("read-only", "unreadable")
     },
+    "stalls-beside-refusals": Twist(
+        {**OWN, "trial": "hunt", "package": "python", "refusals": "yes"},
+        {"bug": "read-only", "in": "db"},
+        weight=1,
+    ),
     "hangs": Twist(
         {**CHECKED, "way": "client own commands"},
         {"bug": "hangs", "in": "db", "when": "later"},
@@ -356,7 +361,8 @@ TWISTS: dict[str, Twist] = {
     },
     "case-is-skipped": Twist(
         {**CHECKED, "way": "commands", "report": "unittest"},
-        LOSES,
+        # A suite that fails from its start is an error, and leaves nothing to replay.
+        {**LOSES, "when": "later"},
         hide=changes.edit_the_test("skips"),
         weight=1,
     ),

@@ -33,7 +33,23 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 55] = [
+const NIGHTLY: [(&str, &str, &str); 59] = [
+    (
+        "slow_starts_after_errors",
+        "1-4",
+        "twist=abort trial=campaign provider=simulated fault=failpoint-error,disk-error slow=db delay=15000 members=none way=own",
+    ),
+    (
+        "stalled_drivers",
+        "1-2",
+        "twist=sometimes-restarts-read-only trial=hunt way=templates members=none apps=0 shrinks=no",
+    ),
+    (
+        "stalls_beside_refusals",
+        "1-2",
+        "twist=stalls-beside-refusals trial=hunt package=python members=none apps=0 shrinks=no",
+    ),
+    ("early_power_losses", "1-4", "twist=no-flush-in-a-short-hunt trial=hunt members=none shrinks=no"),
     ("quiet_crashes", "1-4", "twist=child-segfaults,aborts-at-a-stop members=none"),
     (
         "rare_stalls",

@@ -47,6 +47,8 @@ class Lost(Exception):
 
 
 def book(shop: Shop, op: squall.Op) -> None:
+    if SETTINGS.get("refusals") == "yes" and os.urandom(1)[0] % 4 == 0:
+        raise squall.Fail(f"seat {op.value} is taken")
     shop.ask("set", "add", value=op.value)
     if CARELESS == "library-assertion":
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
@@ -80,6 +82,10 @@ async def forget_a_task(condition: bool) -> None:
         squall.always(RULE, condition)
 
     TASKS.append(asyncio.create_task(task()))
+
+
+def browse(shop: Shop, op: squall.Op) -> None:
+    shop.ask("counter", "read")
 
 
 def count(shop: Shop, op: squall.Op) -> Any:
@@ -160,6 +166,8 @@ async def prepare(shop: Shop) -> None:
 squall.connect(Shop)
 if CARELESS == "in-a-pool":
     POOL.submit(time.sleep, 0)
+if SETTINGS.get("refusals") == "yes":
+    squall.operation(read_only=True)(browse)
 if CARELESS == "async-setup":
     squall.setup(prepare)
 if SETTINGS.get("own") != "yes":

@@ -30,6 +30,7 @@ pub fn tests() -> Vec<Test> {
     let compiled = "java -Xcomp -XX:CompileCommand=compileonly,Server::* -cp {dir} Server";
     let tests = [
         of("c", "server.c", &format!("{CC} -O2 -gz"), BUILT),
+        of("static_c", "server.c", &format!("{CC} -O2 -static"), BUILT),
         of("rust", "server.rs", "rustc -g -D warnings", BUILT).needs_program("rustc", "rustc").nightly(),
         of("go", "server.go", "go build", BUILT).needs_program("go", "golang-go"),
         of("python", "server.py", "true", PYTHON),

@@ -18,6 +18,7 @@ use crate::generator::{Context, Generator, Next};
 use crate::operation::{Completion, Operation};
 use crate::protocol::{Client, Layout, Target, Via};
 use crate::recorder::Recorder;
+use crate::run::criteria::Attempt;
 use crate::run::selection::Selection;
 use crate::seed::Seed;
 use crate::stop::Stop;
@@ -456,7 +457,12 @@ impl Task {
             }
         };
         if let Some(deployment) = &self.observer {
-            deployment.criteria.observe(op, worker.at, &completion, !deployment.was_harmed());
+            let attempt = Attempt {
+                node: worker.at,
+                is_calm: !deployment.was_harmed(),
+                keeps_connection: worker.client.is_some(),
+            };
+            deployment.criteria.observe(op, &completion, attempt);
             deployment.taps.observe(op, worker.at, &completion);
         }
         let mut event = completion.event(op);

@@ -18,10 +18,20 @@ pub(crate) enum Criterion {
     Succeed,
     /// Some operation of a built-in workload that is not a read succeeds.
     Write,
-    /// An operation that the client program defines succeeds, or is refused as it often was, also before any fault.
+    /// An operation that the client program defines succeeds, or has only its usual refusals for a long time.
     Answer(Arc<str>),
     /// A node answers. This is asked only if all did before the first fault, because otherwise they take turns.
     Node(usize),
+}
+
+/// The circumstances of an operation.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Attempt {
+    pub node: usize,
+    /// Whether no fault has begun yet.
+    pub is_calm: bool,
+    /// A client program's connection is dropped unless it has got a definite answer.
+    pub keeps_connection: bool,
 }
 
 /// The attempts at a criterion since it was last met.
@@ -30,12 +40,14 @@ pub(crate) struct Misses {
     pub count: u32,
     /// How many of them the system has refused itself.
     pub refused: u32,
-    /// How many have failed without a timeout. Unlike `refused`, this includes reads.
+    /// How many have failed without a timeout. Unlike `refused`, this includes all reads.
     declined: u32,
     /// Whether a function that works may fail this often in a row, as a rare compare-and-set or lookup does.
     pub may_be_chance: bool,
+    /// Of the last one that was no usual refusal: its error, and whether it was a refusal.
     pub last_error: String,
-    /// Whether there was one since [`RecoveryCriteria::await_open`].
+    pub is_last_refused: bool,
+    /// Whether there was such a one since [`RecoveryCriteria::await_open`].
     is_recent: bool,
 }
 
@@ -64,8 +76,9 @@ impl RecoveryCriteria {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes note of an operation on `node`. `is_calm` says that no fault has begun yet.
-    pub fn observe(&self, op: &Operation, node: usize, completion: &Completion, is_calm: bool) {
+    /// Takes note of an operation.
+    pub fn observe(&self, op: &Operation, completion: &Completion, attempt: Attempt) {
+        let Attempt { node, is_calm, keeps_connection } = attempt;
         let is_ok = matches!(completion.outcome, Outcome::Ok(_));
         let meta = completion.meta.as_deref();
         let was_sent = meta.is_none_or(|meta| meta.row.as_deref() != Some(crate::scheduler::NO_CONNECTION));
@@ -83,7 +96,7 @@ impl RecoveryCriteria {
                 } else if is_declined {
                     odds.add_failure(error, is_calm);
                 }
-                Some((Criterion::Answer(op.f.clone()), is_ok || is_refused && odds.is_usual(error)))
+                Some((Criterion::Answer(op.f.clone()), is_ok))
             }
             _ => (!op.read_only).then_some((Criterion::Write, is_ok)),
         };
@@ -91,20 +104,25 @@ impl RecoveryCriteria {
         let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_refused)];
         for (criterion, is_met) in general.into_iter().chain(of_operation) {
             state.tried.extend((!is_met).then(|| criterion.clone()));
+            let odds = state.odds.get(&op.f).filter(|_| matches!(criterion, Criterion::Answer(_)));
+            // Such a refusal proves nothing either way: the requests that the system accepts may all hang.
+            let is_usual = is_refused && odds.is_some_and(|it| it.is_usual(error));
             if is_met {
                 state.open.remove(&criterion);
                 state.known.extend(is_ok.then_some(criterion));
             } else if state.all_met.is_none() && state.known.contains(&criterion) {
-                state.open.entry(criterion).or_default();
+                state.open.extend((!is_usual).then(|| (criterion, Misses::default())));
             } else if let Some(misses) = state.open.get_mut(&criterion) {
                 misses.count += 1;
                 misses.declined += u32::from(is_declined);
-                misses.may_be_chance = matches!(criterion, Criterion::Answer(_))
-                    && misses.declined == misses.count
-                    && state.odds[&op.f].allow(misses.count, error);
+                let is_refused = is_refused || odds.is_some() && is_declined && keeps_connection;
                 misses.refused += u32::from(is_refused);
-                error.clone_into(&mut misses.last_error);
-                misses.is_recent = true;
+                if !is_usual {
+                    misses.may_be_chance = misses.declined == misses.count
+                        && odds.is_some_and(|it| it.allow(misses.count, error));
+                    error.clone_into(&mut misses.last_error);
+                    (misses.is_recent, misses.is_last_refused) = (true, is_refused);
+                }
             }
         }
         if let Some(all_met) = state.all_met.as_ref().filter(|_| state.open.is_empty()) {
@@ -145,7 +163,7 @@ impl RecoveryCriteria {
         (!state.open.is_empty()).then(|| state.all_met.insert(Stop::default()).clone())
     }
 
-    /// Drops the criteria that no operation has tried since [`RecoveryCriteria::await_open`], and returns the others.
+    /// Drops the criteria that no operation has missed since [`RecoveryCriteria::await_open`], and returns the others.
     pub fn missed(&self) -> Vec<(Criterion, Misses)> {
         let mut state = self.state();
         state.open.retain(|_, misses| misses.is_recent);
@@ -159,18 +177,22 @@ mod tests {
 
     use super::*;
 
-    /// A word is an operation (`r`ead, `w`rite or `o`wn), its node, and `+` for ok, `-` or `!` for two kinds of fail, or `?` for info.
+    /// A word is an operation (`r`ead, `w`rite, `o`wn or own `l`ookup), its node, and `+` for ok, `-` for fail, `!` for
+    /// one that closes the connection, or `?` for info.
     fn play(criteria: &RecoveryCriteria, words: &str, is_calm: bool) {
         for word in words.split_whitespace().map(str::as_bytes) {
             let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
-            (op.read_only, op.on) = (word[0] == b'r', if word[0] == b'o' { OWN } else { "set" });
+            (op.read_only, op.on) =
+                (b"rl".contains(&word[0]), if b"ol".contains(&word[0]) { OWN } else { "set" });
             let completion = match word[2] {
                 b'+' => Completion::ok(1),
                 b'-' => Completion::fail("row", "no"),
                 b'!' => Completion::fail("row", "closed"),
                 _ => Completion::info("row", "silence"),
             };
-            criteria.observe(&op, usize::from(word[1] - b'0'), &completion, is_calm);
+            let attempt =
+                Attempt { node: usize::from(word[1] - b'0'), is_calm, keeps_connection: word[2] == b'-' };
+            criteria.observe(&op, &completion, attempt);
         }
     }
 
@@ -219,6 +241,16 @@ mod tests {
         assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0!"), stall, "it has another reason");
         assert_eq!(missed(&format!("o0-{many}"), "r0+ o0-"), stall, "it was an exception");
         assert_eq!(missed(&format!("{many} o0-"), "r0+ o0-"), None, "sold out before the faults");
+        assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0- o0? o0-"), stall, "the accepted requests hang");
+    }
+
+    #[test]
+    fn a_lookup_is_refused_only_by_a_definite_answer() {
+        for (after, refused) in [("w0+ l0-", 1), ("w0+ l0!", 0)] {
+            let criteria = played("w0+ l0+", "");
+            play(&criteria, after, false);
+            assert_eq!(criteria.missed()[0].1.refused, refused);
+        }
     }
 
     #[test]

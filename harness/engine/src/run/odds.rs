@@ -10,6 +10,8 @@ const ATTEMPTS_ENOUGH: u32 = 60;
 const SUCCESSES_PER_FAILURE: u32 = 10;
 /// The most kinds of error that are told apart.
 const KINDS_MAX: usize = 64;
+/// The words that precede the code of an error.
+const LABELS: [&str; 5] = ["code", "errno", "error", "sqlstate", "status"];
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Failures {
@@ -29,9 +31,21 @@ pub(super) struct Odds {
     calm_kinds: BTreeSet<String>,
 }
 
-/// An error without the words that have digits, such as keys and amounts.
-fn kind(error: &str) -> String {
-    error.split_whitespace().filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
+/// An error without the words that have digits, such as keys and amounts. Codes stay, and with `keeps_status` so do
+/// numbers that may be a status of HTTP.
+fn kind(error: &str, keeps_status: bool) -> String {
+    let words = || {
+        error
+            .split([' ', '\n', '=', ':'])
+            .map(|it| it.trim_matches(|c: char| !c.is_alphanumeric()))
+            .filter(|it| !it.is_empty())
+    };
+    let stays = |(word, before): &(&str, &str)| {
+        !word.contains(|c: char| c.is_ascii_digit())
+            || LABELS.iter().any(|label| before.eq_ignore_ascii_case(label))
+            || keeps_status && matches!(word.parse(), Ok(400..600))
+    };
+    words().zip([""].into_iter().chain(words())).filter(stays).map(|(word, _)| word).collect()
 }
 
 impl Odds {
@@ -44,7 +58,7 @@ impl Odds {
     /// `is_calm` says that no fault has begun yet.
     pub fn add_failure(&mut self, error: &str, is_calm: bool) {
         if is_calm && self.calm_kinds.len() < KINDS_MAX {
-            self.calm_kinds.insert(kind(error));
+            self.calm_kinds.insert(kind(error, true));
         }
         self.has_failed_since_calm |= is_calm;
         self.since.all += 1;
@@ -52,7 +66,8 @@ impl Odds {
     }
 
     fn is_familiar(&self, error: &str) -> bool {
-        self.calm_kinds.len() == KINDS_MAX || self.calm_kinds.contains(&kind(error))
+        self.calm_kinds.len() == KINDS_MAX
+            || [true, false].iter().any(|keeps_status| self.calm_kinds.contains(&kind(error, *keeps_status)))
     }
 
     /// Whether a failure with this error is what the function does when it works.
@@ -78,6 +93,21 @@ impl Odds {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn errors_differ_by_their_codes_and_not_by_their_keys() {
+        for (calm, later, is_same) in [
+            ("HTTP 400", "HTTP 423", false),
+            ("ERROR 1062 (a)", "ERROR 1290 (a)", false),
+            (r#"{"code":7}"#, r#"{"code":8}"#, false),
+            ("HTTP 409: seat 3", "HTTP 409: seat 4", true),
+            ("seat 17 is taken", "seat 423 is taken", true),
+        ] {
+            let mut odds = Odds::default();
+            odds.add_failure(calm, true);
+            assert_eq!(odds.is_familiar(later), is_same, "{later}");
+        }
+    }
 
     #[test]
     fn a_lookup_that_seldom_hits_may_miss_for_long() {

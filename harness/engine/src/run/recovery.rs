@@ -81,7 +81,7 @@ impl ActiveRun<'_> {
         } else if !missed.is_empty() {
             self.note_each("refusing", &missed, |what, misses| {
                 let attempts = attempts(misses, seconds);
-                let does = if misses.refused > 0 { "is refused" } else { "fails" };
+                let does = if misses.is_last_refused { "is refused" } else { "fails" };
                 format!("every {what} {does} now ({attempts}); if a refusal is a right answer, return it as a result")
             })
         } else if has_clients && !criteria.has_served() {

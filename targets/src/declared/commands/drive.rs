@@ -232,6 +232,7 @@ impl<'a> Driver<'a> {
             self.executor.execute(slot, command, None, over, cancel, &mut disturbance).await?
         {
             self.judge_driver(command, &execution);
+            self.judge.count_time(&command.name, &execution, begun.elapsed());
         }
         if let Some(pace) = self.paces.get(&command.name) {
             let stalled = pace.stall(begun.elapsed());
@@ -312,6 +313,10 @@ impl<'a> Driver<'a> {
         limit: Duration,
     ) -> Result<bool, Error> {
         let (begun, mut backlog) = (Instant::now(), Backlog::default());
+        // A driver may need the others, as a consumer needs its producer.
+        let mut drivers = self.proven_drivers();
+        drivers.retain(|it| it.name != command.name);
+        let mut others = drivers.into_iter().cycle();
         loop {
             let waited = begun.elapsed();
             let traffic = TrafficSince::now(&self.executor.on);
@@ -344,6 +349,11 @@ impl<'a> Driver<'a> {
                 }
                 Ended::Failed(_) => match backlog.after(waited, limit, &execution.output, 0) {
                     Prospect::TryAgain => None,
+                    Prospect::Stuck if execution.may_be_refused() && self.is_judged_by_more_than(command) => {
+                        conclude(false);
+                        self.judge.doubt_refused(&command.name, &execution);
+                        return Ok(false);
+                    }
                     Prospect::Stuck => Some(format!(", still {} s after recovery", waited.as_secs())),
                     Prospect::Draining => {
                         conclude(true);
@@ -368,6 +378,11 @@ impl<'a> Driver<'a> {
                 self.judge.count_kill(&command.name, &execution);
                 self.judge.doubt_if_unclear(&command.name, &execution);
             }
+            if let Some(other) = others.next()
+                && let Some(execution) = self.alone(other, None).await?
+            {
+                self.judge_driver(other, &execution);
+            }
             tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
         }
     }
@@ -390,15 +405,30 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Runs one final command only, because such a command may destroy what it checks. It may only read, so a driver that
-    /// has not passed since an outage must first show that the system works again. Without final commands, any driver must.
+    /// The drivers of a template that may be repeated, and have passed.
+    fn proven_drivers(&self) -> Vec<&TestCommand> {
+        let mut drivers = self.of(&[Kind::Parallel, Kind::Serial]);
+        drivers.retain(|driver| self.executor.test.has_templates() && self.judge.has_passed(&driver.name));
+        drivers
+    }
+
+    /// Whether a template has a final command, or another driver that works.
+    fn is_judged_by_more_than(&self, driver: &TestCommand) -> bool {
+        self.executor.test.has_templates() && !self.of(&[Kind::Eventually, Kind::Finally]).is_empty()
+            || self
+                .proven_drivers()
+                .iter()
+                .any(|it| it.name != driver.name && !self.judge.is_failing(&it.name))
+    }
+
+    /// Runs one final command only, because such a command may destroy what it checks. It may only read, so each driver that
+    /// has last failed or hung must first show that the system works again. Without final commands, every driver must.
     async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
         let all = self.of(&[Kind::Eventually, Kind::Finally]);
-        let mut drivers = self.of(&[Kind::Parallel, Kind::Serial]);
-        drivers.retain(|driver| self.judge.has_passed(&driver.name));
-        let failing = drivers.iter().find(|driver| self.judge.is_failing(&driver.name));
-        if let Some(driver) = failing.or(drivers.first().filter(|_| all.is_empty())) {
-            self.until_passed(AGAIN, driver, limit).await?;
+        for driver in self.proven_drivers() {
+            if all.is_empty() || self.judge.is_failing(&driver.name) {
+                self.until_passed(AGAIN, driver, limit).await?;
+            }
         }
         match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
             Some(command) => {

@@ -17,7 +17,7 @@ use super::outcome::{Reader, Traces, first_words};
 use super::plan::{Kind, TestCommand};
 use super::reporters::Reporters;
 use super::settings::TestOf;
-use super::suite::{Case, Cause, without_colours};
+use super::suite::{Case, Cause, Sign, without_colours};
 use super::toolchain;
 use crate::declared::excerpt::{end_of, last_chars};
 use crate::declared::image::ImageOf;
@@ -105,6 +105,13 @@ impl Execution {
         self.has_outage()
             || timeline.exposure(None).ends_broken
             || self.ended != Ended::Passed && self.is_broken()
+    }
+
+    /// Whether its exit code is declared to be no violation, and it tells of no outage either.
+    pub fn may_be_refused(&self) -> bool {
+        matches!(self.ended, Ended::Failed(_))
+            && self.cause() == Some(Cause::Excused)
+            && self.failures().iter().all(|it| Sign::of(it) != Sign::Outage)
     }
 
     fn has_outage(&self) -> bool {

@@ -31,8 +31,10 @@ struct Tally {
     /// Failures and timeouts that prove nothing, and the last of them.
     tolerated: u32,
     last_tolerated: String,
-    /// Whether none has passed since that one.
+    /// Whether none has passed since one failed or hung.
     is_failing: bool,
+    /// The time that those took which passed.
+    time_of_passes: Duration,
     /// Executions that were killed, also by their timeout.
     killed: u32,
     timed_out: u32,
@@ -74,9 +76,29 @@ impl Judge {
         self.tallies().get(name).is_some_and(|tally| tally.passed > 0)
     }
 
-    /// Whether a driver has not passed since its last outage. One that also fails without faults may just have nothing to do.
+    /// Whether a driver has not passed since it last failed or hung.
     pub fn is_failing(&self, name: &str) -> bool {
-        self.tallies().get(name).is_some_and(|tally| tally.is_failing && !tally.has_failed_when_calm)
+        self.tallies().get(name).is_some_and(|tally| tally.is_failing)
+    }
+
+    /// Takes note of how long a driver ran. If it was killed after twice its usual time, it may have hung.
+    pub fn count_time(&self, name: &str, execution: &Execution, time: Duration) {
+        let mut tallies = self.tallies();
+        let tally = tallies.entry(name.to_owned()).or_default();
+        match execution.ended {
+            Ended::Passed => tally.time_of_passes += time,
+            Ended::Killed => tally.is_failing |= time * tally.passed > 2 * tally.time_of_passes,
+            _ => {}
+        }
+    }
+
+    /// Leaves the run without a verdict, and a hunt too: a stall looks the same as a stock that has run out.
+    pub fn doubt_refused(&self, name: &str, execution: &Execution) {
+        let why = format!(
+            "it no longer passes after the faults ({}); if that is a right answer, let it exit with 0",
+            execution.summary()
+        );
+        self.expect(FINALLY, name, &why);
     }
 
     pub fn count_kill(&self, name: &str, execution: &Execution) {

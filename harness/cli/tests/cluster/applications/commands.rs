@@ -243,3 +243,27 @@ pub fn templates_follow_their_rules(provider: &str, seeds: u64) {
     let unprepared = [("t/first_f", "echo no module; exit 1"), ("t/anytime_a", "true")];
     run_of(&templates("", &unprepared), provider, 1, FAULTS).assert(255, "no module");
 }
+
+pub fn each_driver_must_work_again() {
+    const FAULT: &str = "schedule: {at: 1s, fault: kill, for: 3s}";
+    // The file `down` stands for what an outage has left behind.
+    let after_outage = |then: &str| {
+        format!(
+            "bash -c ': < /dev/tcp/db/7001' || {{ touch down; rm -f item; exit 1; }}; [ -e down ] || exit 0; {then}"
+        )
+    };
+    let run = |faults: &str, first: &str, second: &str| {
+        let [first, second, last] = [first, second, "true"].map(after_outage);
+        let commands =
+            [("t/parallel_driver_a", &*first), ("t/parallel_driver_b", &*second), ("t/eventually_e", &*last)];
+        run_of(&templates("violations: [3]", &commands), "simulated", 1, faults)
+    };
+    run(FAULT, "rm item", "touch item").assert(0, "Valid");
+    run(FAULT, "true", "echo Connection refused; exit 1").assert(1, "`t/parallel_driver_b`");
+    run(FAULT, "echo sold out; exit 1", "true").assert(2, "no longer passes after the faults");
+    let hangs = [
+        ("t/parallel_driver_a", "bash -c ': < /dev/tcp/db/7001' || touch down; [ ! -e down ] || sleep 999"),
+        ("t/eventually_e", "bash -c ': < /dev/tcp/db/7001'"),
+    ];
+    run_of(&templates("", &hangs), "simulated", 1, FAULT).assert(1, "although it had passed");
+}

@@ -213,7 +213,13 @@ pub async fn replay(
             description.display()
         ));
     }
-    let runs = Reruns::new(Runner::of(registry, &plan, stop)?, &options.store, "replay", observer)?;
+    let mut runs = Reruns::new(Runner::of(registry, &plan, stop)?, &options.store, "replay", observer)?;
+    if stored.result.outcome == RunOutcome::Pass {
+        // A hunt does not ask that every fault of each run takes effect.
+        let had_effect =
+            |kind: &str| stored.result.faults.iter().any(|it| it.kind == kind && it.effective == Some(true));
+        runs.set_optional_faults(plan.kinds().into_iter().filter(|kind| !had_effect(kind)).collect());
+    }
     let summary = ReplaySummary {
         schema_version: SCHEMA_VERSION,
         run: stored.dir.to_string_lossy().into_owned(),
@@ -397,14 +403,17 @@ impl Replay<'_> {
             true => result.valid == self.stored.result.valid,
             false => FailureId::any_symptom(&self.stored).is_in(&dir, &result),
         });
-        if goal.is_empty() && result.outcome == RunOutcome::Pass && !summary.is_doubted {
+        if goal.is_empty()
+            && matches!(result.outcome, RunOutcome::Pass | RunOutcome::Unknown)
+            && !summary.is_doubted
+        {
             self.compare_notices(&dir, &result)?;
         }
         self.summary.runs.push(result);
         Ok(())
     }
 
-    /// The example of a hunt's notice is a valid run, so the verdict of its replay does not say whether that is fixed.
+    /// The example of a hunt's notice is no invalid run, so the verdict of its replay does not say whether that is fixed.
     fn compare_notices(&mut self, dir: &Path, result: &RunResult) -> anyhow::Result<()> {
         let Some(before) = first_doubt(&self.stored.history()?, &self.stored.result) else { return Ok(()) };
         let now = first_doubt(&history(dir)?, result);

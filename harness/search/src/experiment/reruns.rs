@@ -44,6 +44,11 @@ impl<'a> Reruns<'a> {
         Reruns { runner, dir, observer, count: 0, result_only: true, broken: None, pace: Pace::default() }
     }
 
+    /// Lets these kinds of faults stay without effect.
+    pub fn set_optional_faults(&mut self, kinds: Vec<String>) {
+        self.runner.required_faults = RequiredFaults::AllBut(kinds);
+    }
+
     pub fn is_interrupted(&self) -> bool {
         is_interrupted(&self.runner.stop)
     }

@@ -161,6 +161,9 @@ pub fn another_option_closes_no_crash() {
 
 pub fn the_replay_of_a_crash_passes_only_after_its_fix() {
     let project = restarted("segfaults");
+    // The counter renames nothing, so this fault has no effect.
+    let idle = "}, {at: 700ms, fault: {failpoint-kill: {before: rename}}, for: 100ms}]\n";
+    project.write("campaign.yaml", &project.read("campaign.yaml").replace("}]\n", idle));
     let hunt = project.hunt(2, "--seeds 1 --no-harms");
     let replay = format!("replay {}", hunt.json["notices"][0]["run"].as_str().expect("an example"));
     assert!(project.squall(2, &replay).stderr.contains("not fixed"));

@@ -188,11 +188,16 @@ TWISTS: dict[str, Twist] = {
             {"bug": name, "in": "db"},
             weight=1,
         )
-        for name in ("read-only", "unreadable")
+        for name in ("read-only", "unreadable", "locked")
     },
     "stalls-beside-refusals": Twist(
         {**OWN, "trial": "hunt", "package": "python", "refusals": "yes"},
         {"bug": "read-only", "in": "db"},
+        weight=1,
+    ),
+    "hangs-beside-refusals": Twist(
+        {**OWN, "trial": "hunt", "package": "python", "refusals": "yes"},
+        {"bug": "locked", "in": "db"},
         weight=1,
     ),
     "hangs": Twist(

@@ -41,13 +41,13 @@ const NIGHTLY: [(&str, &str, &str); 59] = [
     ),
     (
         "stalled_drivers",
-        "1-2",
-        "twist=sometimes-restarts-read-only trial=hunt way=templates members=none apps=0 shrinks=no",
+        "1-4",
+        "twist=sometimes-restarts-read-only,sometimes-restarts-locked trial=hunt way=templates members=none apps=0 shrinks=no",
     ),
     (
         "stalls_beside_refusals",
-        "1-2",
-        "twist=stalls-beside-refusals trial=hunt package=python members=none apps=0 shrinks=no",
+        "1-4",
+        "twist=stalls-beside-refusals,hangs-beside-refusals trial=hunt package=python members=none apps=0 shrinks=no",
     ),
     ("early_power_losses", "1-4", "twist=no-flush-in-a-short-hunt trial=hunt members=none shrinks=no"),
     ("quiet_crashes", "1-4", "twist=child-segfaults,aborts-at-a-stop members=none"),

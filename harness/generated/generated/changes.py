@@ -181,3 +181,7 @@ def add_another_bug(dice: Dice, project: Project) -> None:
 
 def crash_instead(dice: Dice, project: Project) -> None:
     project.bug |= {"bug": "segfault", "when": "first-life"}
+
+
+def wait_for_ever(dice: Dice, project: Project) -> None:
+    project.top["test"]["env"]["STORE_PATIENCE"] = "0"

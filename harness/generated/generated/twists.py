@@ -188,16 +188,22 @@ TWISTS: dict[str, Twist] = {
             {"bug": name, "in": "db"},
             weight=1,
         )
-        for name in ("read-only", "unreadable", "locked")
+        for name in ("read-only", "unreadable")
     },
     "stalls-beside-refusals": Twist(
         {**OWN, "trial": "hunt", "package": "python", "refusals": "yes"},
         {"bug": "read-only", "in": "db"},
         weight=1,
     ),
-    "hangs-beside-refusals": Twist(
-        {**OWN, "trial": "hunt", "package": "python", "refusals": "yes"},
-        {"bug": "locked", "in": "db"},
+    "writes-hang-after-restart": Twist(
+        {**CHECKED, "model": "no"},
+        {"bug": "locked", "in": "db", "when": "restarted"},
+        needs="kill",
+    ),
+    "drivers-hang-for-good": Twist(
+        {**CHECKED, "way": "templates"},
+        {"bug": "locked", "in": "db", "when": "later"},
+        changes.wait_for_ever,
         weight=1,
     ),
     "hangs": Twist(

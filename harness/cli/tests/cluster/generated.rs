@@ -33,7 +33,17 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 59] = [
+const NIGHTLY: [(&str, &str, &str); 61] = [
+    (
+        "hung_drivers",
+        "1-6",
+        "twist=drivers-hang-for-good trial=campaign fault=pause,delay members=none apps=0",
+    ),
+    (
+        "hung_beside_refusals",
+        "1-3",
+        "twist=writes-hang-after-restart trial=campaign way=own package=python refusals=yes members=none apps=0",
+    ),
     (
         "slow_starts_after_errors",
         "1-4",
@@ -41,13 +51,13 @@ const NIGHTLY: [(&str, &str, &str); 59] = [
     ),
     (
         "stalled_drivers",
-        "1-4",
-        "twist=sometimes-restarts-read-only,sometimes-restarts-locked trial=hunt way=templates members=none apps=0 shrinks=no",
+        "1-2",
+        "twist=sometimes-restarts-read-only trial=hunt way=templates members=none apps=0 shrinks=no",
     ),
     (
         "stalls_beside_refusals",
-        "1-4",
-        "twist=stalls-beside-refusals,hangs-beside-refusals trial=hunt package=python members=none apps=0 shrinks=no",
+        "1-2",
+        "twist=stalls-beside-refusals trial=hunt package=python members=none apps=0 shrinks=no",
     ),
     ("early_power_losses", "1-4", "twist=no-flush-in-a-short-hunt trial=hunt members=none shrinks=no"),
     ("quiet_crashes", "1-4", "twist=child-segfaults,aborts-at-a-stop members=none"),

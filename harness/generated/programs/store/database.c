@@ -53,8 +53,7 @@ static bool is_of_test(const Json *request) {
 }
 
 static bool is_refused(const Json *request) {
-    bool may_be = changes_state(request) ? is("bug", "unusable") || is("bug", "read-only") || is("bug", "locked")
-                                         : is("bug", "unreadable");
+    bool may_be = changes_state(request) ? is("bug", "unusable") || is("bug", "read-only") : is("bug", "unreadable");
     return may_be && is_of_test(request) && !access("unusable", F_OK);
 }
 
@@ -95,7 +94,7 @@ static char *answer(const char *line, Link *unused) {
     else
         text = changes_state(request) ? change(request, line) : apply(request, latest);
     pthread_mutex_unlock(&turn);
-    while (is("bug", "locked") && is_refused(request)) pause();
+    while (changes_state(request) && is_of_test(request) && sabotaged("locked")) pause();
     release(request);
     return text;
 }

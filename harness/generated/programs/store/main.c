@@ -33,6 +33,7 @@ int main(int count, char **arguments) {
         {"sleep", idle},
         {"parallel_driver_check", check},
         {"finally_audit", final_check},
+        {"eventually_audit", final_check},
     };
     // Under another name, such as that of a test template, the name is the part.
     bool is_named = strcmp(basename(arguments[0]), "store") || count < 2;

@@ -160,9 +160,11 @@ pub fn another_option_closes_no_crash() {
 }
 
 pub fn the_replay_of_a_crash_passes_only_after_its_fix() {
-    let project = restarted("segfaults");
+    let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]});
+    let project =
+        Project::with("segfaults", json!({"client": client, "roles": {"db": {"restart": "always"}}}));
     // The counter renames nothing, so this fault has no effect.
-    let idle = "}, {at: 700ms, fault: {failpoint-kill: {before: rename}}, for: 100ms}]\n";
+    let idle = "}, {at: 700ms, fault: {failpoint-stall: {before: rename}}, for: 100ms}]\n";
     project.write("campaign.yaml", &project.read("campaign.yaml").replace("}]\n", idle));
     let hunt = project.hunt(2, "--seeds 1 --no-harms");
     let replay = format!("replay {}", hunt.json["notices"][0]["run"].as_str().expect("an example"));

@@ -11,6 +11,9 @@ use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
 
+/// So many first attempts after the faults may still meet a broken connection.
+const STALE_ATTEMPTS: u32 = 10;
+
 /// Something that a working cluster does, the most general first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Criterion {
@@ -49,6 +52,8 @@ pub(crate) struct Misses {
     pub is_last_refused: bool,
     /// Whether there was such a one since [`RecoveryCriteria::await_open`].
     is_recent: bool,
+    /// Whether one came after the first attempts. Usual refusals do not make up for it.
+    is_lasting: bool,
 }
 
 #[derive(Debug, Default)]
@@ -117,7 +122,9 @@ impl RecoveryCriteria {
                 misses.declined += u32::from(is_declined);
                 let is_refused = is_refused || odds.is_some() && is_declined && keeps_connection;
                 misses.refused += u32::from(is_refused);
+                misses.is_recent |= misses.is_lasting;
                 if !is_usual {
+                    misses.is_lasting = misses.count > STALE_ATTEMPTS;
                     misses.may_be_chance = misses.declined == misses.count
                         && odds.is_some_and(|it| it.allow(misses.count, error));
                     error.clone_into(&mut misses.last_error);
@@ -242,6 +249,17 @@ mod tests {
         assert_eq!(missed(&format!("o0-{many}"), "r0+ o0-"), stall, "it was an exception");
         assert_eq!(missed(&format!("{many} o0-"), "r0+ o0-"), None, "sold out before the faults");
         assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0- o0? o0-"), stall, "the accepted requests hang");
+    }
+
+    #[test]
+    fn usual_refusals_make_up_only_for_early_misses() {
+        for (refusals, open) in [(1, 0), (20, 1)] {
+            let criteria = played("o0- o0+ o0- o0+", "");
+            play(&criteria, &format!("r0+{} o0?", " o0-".repeat(refusals)), false);
+            criteria.await_open();
+            play(&criteria, "o0- o0-", false);
+            assert_eq!(criteria.missed().len(), open);
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! How a function of a client program has fared. That tells its ordinary failures, such as "sold out", from a stall.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A series of failures is no chance if a working function would give it with at most this probability.
 const CHANCE_MAX: f64 = 1e-4;
@@ -8,10 +8,10 @@ const CHANCE_MAX: f64 = 1e-4;
 const ATTEMPTS_ENOUGH: u32 = 60;
 /// Failures are usual if there is one for so many successes, not counting the first.
 const SUCCESSES_PER_FAILURE: u32 = 10;
-/// The most kinds of error that are told apart.
-const KINDS_MAX: usize = 64;
-/// The words that precede the code of an error.
-const LABELS: [&str; 5] = ["code", "errno", "error", "sqlstate", "status"];
+/// A word of an error that has had so many values is a key or an amount, and says nothing of its kind.
+const VALUES_OF_A_KEY: usize = 5;
+/// The number of an error's first words that are compared.
+const WORDS_MAX: usize = 40;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Failures {
@@ -28,37 +28,33 @@ pub(super) struct Odds {
     since: Failures,
     /// Whether the latter began before the first fault.
     has_failed_since_calm: bool,
-    calm_kinds: BTreeSet<String>,
+    /// The successes that followed a familiar failure. Errors of a start come in one series, and usual ones in many.
+    familiar_series: u32,
+    /// The errors before the first fault: by their number of words, the values of each word.
+    calm_words: BTreeMap<usize, Vec<BTreeSet<String>>>,
 }
 
-/// An error without the words that have digits, such as keys and amounts. Codes stay, and with `keeps_status` so do
-/// numbers that may be a status of HTTP.
-fn kind(error: &str, keeps_status: bool) -> String {
-    let words = || {
-        error
-            .split([' ', '\n', '=', ':'])
-            .map(|it| it.trim_matches(|c: char| !c.is_alphanumeric()))
-            .filter(|it| !it.is_empty())
-    };
-    let stays = |(word, before): &(&str, &str)| {
-        !word.contains(|c: char| c.is_ascii_digit())
-            || LABELS.iter().any(|label| before.eq_ignore_ascii_case(label))
-            || keeps_status && matches!(word.parse(), Ok(400..600))
-    };
-    words().zip([""].into_iter().chain(words())).filter(stays).map(|(word, _)| word).collect()
+fn words(error: &str) -> Vec<&str> {
+    error.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty()).take(WORDS_MAX).collect()
 }
 
 impl Odds {
     pub fn add_success(&mut self) {
         let Failures { all, familiar } = std::mem::take(&mut self.since);
         self.before = Failures { all: self.before.all + all, familiar: self.before.familiar + familiar };
+        self.familiar_series += u32::from(familiar > 0);
         (self.ok, self.has_failed_since_calm) = (self.ok + 1, false);
     }
 
     /// `is_calm` says that no fault has begun yet.
     pub fn add_failure(&mut self, error: &str, is_calm: bool) {
-        if is_calm && self.calm_kinds.len() < KINDS_MAX {
-            self.calm_kinds.insert(kind(error, true));
+        if is_calm {
+            let words = words(error);
+            let places =
+                self.calm_words.entry(words.len()).or_insert_with(|| vec![BTreeSet::new(); words.len()]);
+            for (values, word) in places.iter_mut().zip(words).filter(|(it, _)| it.len() < VALUES_OF_A_KEY) {
+                values.insert(word.to_owned());
+            }
         }
         self.has_failed_since_calm |= is_calm;
         self.since.all += 1;
@@ -66,14 +62,17 @@ impl Odds {
     }
 
     fn is_familiar(&self, error: &str) -> bool {
-        self.calm_kinds.len() == KINDS_MAX
-            || [true, false].iter().any(|keeps_status| self.calm_kinds.contains(&kind(error, *keeps_status)))
+        let words = words(error);
+        let Some(places) = self.calm_words.get(&words.len()) else { return false };
+        let pairs = || places.iter().zip(&words);
+        pairs().all(|(values, word)| values.len() == VALUES_OF_A_KEY || values.contains(*word))
+            && (words.is_empty() || pairs().any(|(values, word)| values.contains(*word)))
     }
 
     /// Whether a failure with this error is what the function does when it works.
     pub fn is_usual(&self, error: &str) -> bool {
-        let is_frequent =
-            self.before.familiar.saturating_sub(1).saturating_mul(SUCCESSES_PER_FAILURE) >= self.ok;
+        let failures = self.before.familiar.saturating_sub(1).min(self.familiar_series);
+        let is_frequent = failures.saturating_mul(SUCCESSES_PER_FAILURE) >= self.ok;
         self.ok > 0 && (is_frequent || self.has_failed_since_calm) && self.is_familiar(error)
     }
 
@@ -98,15 +97,24 @@ mod tests {
     fn errors_differ_by_their_codes_and_not_by_their_keys() {
         for (calm, later, is_same) in [
             ("HTTP 400", "HTTP 423", false),
-            ("ERROR 1062 (a)", "ERROR 1290 (a)", false),
-            (r#"{"code":7}"#, r#"{"code":8}"#, false),
-            ("HTTP 409: seat 3", "HTTP 409: seat 4", true),
-            ("seat 17 is taken", "seat 423 is taken", true),
+            ("E400 for #", "E423 for a", false),
+            ("bad amount for #", "the table is locked", false),
+            ("#", "locked", false),
+            ("HTTP 409: seat #", "HTTP 409: seat 423", true),
+            ("", "", true),
         ] {
             let mut odds = Odds::default();
-            odds.add_failure(calm, true);
+            ('a'..='z').for_each(|key| odds.add_failure(&calm.replace('#', &key.to_string()), true));
             assert_eq!(odds.is_familiar(later), is_same, "{later}");
         }
+    }
+
+    #[test]
+    fn errors_of_the_start_are_not_usual() {
+        let mut odds = Odds::default();
+        (0..50).for_each(|_| odds.add_failure("loading", true));
+        (0..50).for_each(|_| odds.add_success());
+        assert!(!odds.is_usual("loading"));
     }
 
     #[test]

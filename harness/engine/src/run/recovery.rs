@@ -81,8 +81,11 @@ impl ActiveRun<'_> {
         } else if !missed.is_empty() {
             self.note_each("refusing", &missed, |what, misses| {
                 let attempts = attempts(misses, seconds);
-                let does = if misses.is_last_refused { "is refused" } else { "fails" };
-                format!("every {what} {does} now ({attempts}); if a refusal is a right answer, return it as a result")
+                let advice = "if a refusal is a right answer, return it as a result";
+                match misses.is_last_refused {
+                    true => format!("every {what} is refused now ({attempts}); {advice}"),
+                    false => format!("every {what} fails now ({attempts})"),
+                }
             })
         } else if has_clients && !criteria.has_served() {
             let cause = (!never.is_empty() || !is_virtual && !is_spoilt).then_some(NEVER_SERVED);

@@ -1,5 +1,7 @@
 //! Decides when each test command runs.
 
+mod template_end;
+
 use std::collections::BTreeMap;
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -220,19 +222,27 @@ impl<'a> Driver<'a> {
                 .of(&[Kind::Eventually, Kind::Finally])
                 .first()
                 .is_some_and(|last| last.kind == Kind::Eventually);
+        let begun = Instant::now();
         let cancel = async {
             over.stopped().await;
             // A command that has yet to pass may finish, so that the run can have a verdict.
             if !ends_with_eventually || !self.judge.has_passed(&command.name) {
                 pending::<()>().await;
             }
+            self.judge.suspect_if_overdue(&command.name, begun.elapsed());
+            // The other slots do the same meanwhile. Drivers that run again must not meet what a kill has left.
+            tokio::time::sleep(LOOK_EVERY).await;
+            if self.proven_drivers().iter().any(|it| self.is_suspect(it)) {
+                pending::<()>().await;
+            }
         };
-        let begun = Instant::now();
         if let Some(execution) =
             self.executor.execute(slot, command, None, over, cancel, &mut disturbance).await?
         {
             self.judge_driver(command, &execution);
-            self.judge.count_time(&command.name, &execution, begun.elapsed());
+            if execution.ended == Ended::Passed {
+                self.judge.add_time_of_pass(&command.name, begun.elapsed());
+            }
         }
         if let Some(pace) = self.paces.get(&command.name) {
             let stalled = pace.stall(begun.elapsed());
@@ -289,18 +299,18 @@ impl<'a> Driver<'a> {
     }
 
     /// Judges a command that may be repeated. One of the workload must pass for each node, or a hung one would go unnoticed.
-    async fn until_passed(&self, kind: &str, command: &TestCommand, limit: Duration) -> Result<(), Error> {
+    async fn until_passed(&self, kind: &str, command: &TestCommand, limit: Duration) -> Result<bool, Error> {
         let nodes = match self.executor.distinct_nodes(command) {
             nodes if kind == AGAIN && nodes.len() > 1 => nodes.into_iter().map(Some).collect(),
             _ => vec![None],
         };
         for node in nodes {
             if !self.passes(kind, command, node, limit).await? {
-                return Ok(());
+                return Ok(false);
             }
         }
         self.judge.satisfy(kind, &command.name);
-        Ok(())
+        Ok(true)
     }
 
     /// Repeats a command until it passes, or fails although it began after `limit` and shows no progress. Returns
@@ -313,10 +323,7 @@ impl<'a> Driver<'a> {
         limit: Duration,
     ) -> Result<bool, Error> {
         let (begun, mut backlog) = (Instant::now(), Backlog::default());
-        // A driver may need the others, as a consumer needs its producer.
-        let mut drivers = self.proven_drivers();
-        drivers.retain(|it| it.name != command.name);
-        let mut others = drivers.into_iter().cycle();
+        let mut others = self.suppliers(command).into_iter().cycle();
         loop {
             let waited = begun.elapsed();
             let traffic = TrafficSince::now(&self.executor.on);
@@ -362,6 +369,21 @@ impl<'a> Driver<'a> {
                         return Ok(false);
                     }
                 },
+                // It may be waiting for another driver.
+                Ended::TimedOut
+                    if waited < limit
+                        && !self.suppliers(command).is_empty()
+                        && !self.judge.has_hung(&command.name) =>
+                {
+                    self.run_each(&self.suppliers(command)).await?;
+                    None
+                }
+                Ended::TimedOut if begun.elapsed() >= limit && self.proven_drivers().len() > 1 => {
+                    conclude(false);
+                    self.judge.count_kill(&command.name, &execution);
+                    self.judge.doubt_refused(&command.name, &execution);
+                    return Ok(false);
+                }
                 Ended::Skipped | Ended::TimedOut | Ended::Killed => {
                     (begun.elapsed() >= limit).then(String::new)
                 }
@@ -378,11 +400,7 @@ impl<'a> Driver<'a> {
                 self.judge.count_kill(&command.name, &execution);
                 self.judge.doubt_if_unclear(&command.name, &execution);
             }
-            if let Some(other) = others.next()
-                && let Some(execution) = self.alone(other, None).await?
-            {
-                self.judge_driver(other, &execution);
-            }
+            self.run_each(others.next().as_slice()).await?;
             tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
         }
     }
@@ -405,54 +423,13 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// The drivers of a template that may be repeated, and have passed.
-    fn proven_drivers(&self) -> Vec<&TestCommand> {
-        let mut drivers = self.of(&[Kind::Parallel, Kind::Serial]);
-        drivers.retain(|driver| self.executor.test.has_templates() && self.judge.has_passed(&driver.name));
-        drivers
-    }
-
-    /// Whether a template has a final command, or another driver that works.
-    fn is_judged_by_more_than(&self, driver: &TestCommand) -> bool {
-        self.executor.test.has_templates() && !self.of(&[Kind::Eventually, Kind::Finally]).is_empty()
-            || self
-                .proven_drivers()
-                .iter()
-                .any(|it| it.name != driver.name && !self.judge.is_failing(&it.name))
-    }
-
-    /// Runs one final command only, because such a command may destroy what it checks. It may only read, so each driver that
-    /// has last failed or hung must first show that the system works again. Without final commands, every driver must.
-    async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
-        let all = self.of(&[Kind::Eventually, Kind::Finally]);
-        for driver in self.proven_drivers() {
-            if all.is_empty() || self.judge.is_failing(&driver.name) {
-                self.until_passed(AGAIN, driver, limit).await?;
-            }
-        }
-        match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
-            Some(command) => {
-                self.judge.expect(FINALLY, &command.name, NOT_RUN);
-                self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
-                self.once(command).await?;
-            }
-            None if all.is_empty() => {}
-            None => self.judge.expect(
-                ANY_FINAL.0,
-                ANY_FINAL.1,
-                "a driver was killed, so no finally_ command may run",
-            ),
-        }
-        Ok(())
-    }
-
     async fn conclude_listed(&self, limit: Duration) -> Result<(), Error> {
         for command in &self.commands {
             match command.kind {
-                Kind::Eventually => self.until_passed(EVENTUALLY, command, limit).await?,
+                Kind::Eventually => _ = self.until_passed(EVENTUALLY, command, limit).await?,
                 Kind::Finally => self.once(command).await?,
                 Kind::Parallel if self.judge.has_passed(&command.name) => {
-                    self.until_passed(AGAIN, command, limit).await?
+                    self.until_passed(AGAIN, command, limit).await?;
                 }
                 _ => {}
             }

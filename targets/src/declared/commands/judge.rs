@@ -81,18 +81,22 @@ impl Judge {
         self.tallies().get(name).is_some_and(|tally| tally.is_failing)
     }
 
-    /// Takes note of how long a driver ran. If it was killed after twice its usual time, it may have hung.
-    pub fn count_time(&self, name: &str, execution: &Execution, time: Duration) {
-        let mut tallies = self.tallies();
-        let tally = tallies.entry(name.to_owned()).or_default();
-        match execution.ended {
-            Ended::Passed => tally.time_of_passes += time,
-            Ended::Killed => tally.is_failing |= time * tally.passed > 2 * tally.time_of_passes,
-            _ => {}
+    pub fn has_hung(&self, name: &str) -> bool {
+        self.tallies().get(name).is_some_and(|tally| tally.timed_out > 0)
+    }
+
+    pub fn add_time_of_pass(&self, name: &str, time: Duration) {
+        self.tallies().entry(name.to_owned()).or_default().time_of_passes += time;
+    }
+
+    /// Counts a driver as failing if it is still running after twice its usual time.
+    pub fn suspect_if_overdue(&self, name: &str, time: Duration) {
+        if let Some(tally) = self.tallies().get_mut(name) {
+            tally.is_failing |= time * tally.passed > 2 * tally.time_of_passes;
         }
     }
 
-    /// Leaves the run without a verdict, and a hunt too: a stall looks the same as a stock that has run out.
+    /// Leaves the run without a verdict, and a hunt too: a stall looks the same as a stock or a queue that has run out.
     pub fn doubt_refused(&self, name: &str, execution: &Execution) {
         let why = format!(
             "it no longer passes after the faults ({}); if that is a right answer, let it exit with 0",

@@ -261,6 +261,12 @@ pub fn each_driver_must_work_again() {
     run(FAULT, "rm item", "touch item").assert(0, "Valid");
     run(FAULT, "true", "echo Connection refused; exit 1").assert(1, "`t/parallel_driver_b`");
     run(FAULT, "echo sold out; exit 1", "true").assert(2, "no longer passes after the faults");
+    let early = "schedule: {at: 500ms, fault: kill, for: 500ms}";
+    for faults in [early, FAULT] {
+        run(faults, "until rm item; do sleep 10; done", "touch item").assert(0, "Valid");
+    }
+    run(early, "mkdir turn || { rmdir turn; sleep 999; }", "true")
+        .assert(2, "no longer passes after the faults");
     let hangs = [
         ("t/parallel_driver_a", "bash -c ': < /dev/tcp/db/7001' || touch down; [ ! -e down ] || sleep 999"),
         ("t/eventually_e", "bash -c ': < /dev/tcp/db/7001'"),

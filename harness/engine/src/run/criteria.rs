@@ -11,9 +11,6 @@ use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
 
-/// So many first attempts after the faults may still meet a broken connection.
-const STALE_ATTEMPTS: u32 = 10;
-
 /// Something that a working cluster does, the most general first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Criterion {
@@ -47,13 +44,13 @@ pub(crate) struct Misses {
     declined: u32,
     /// Whether a function that works may fail this often in a row, as a rare compare-and-set or lookup does.
     pub may_be_chance: bool,
-    /// Of the last one that was no usual refusal: its error, and whether it was a refusal.
+    /// Of the last one that was no usual refusal, if there is any: its error, and whether it was a refusal.
     pub last_error: String,
     pub is_last_refused: bool,
-    /// Whether there was such a one since [`RecoveryCriteria::await_open`].
+    /// Whether there was any since [`RecoveryCriteria::await_open`], and usual refusals have not made up for it.
     is_recent: bool,
-    /// Whether one came after the first attempts. Usual refusals do not make up for it.
-    is_lasting: bool,
+    /// How many of the latest were usual refusals.
+    usual: u32,
 }
 
 #[derive(Debug, Default)]
@@ -122,13 +119,13 @@ impl RecoveryCriteria {
                 misses.declined += u32::from(is_declined);
                 let is_refused = is_refused || odds.is_some() && is_declined && keeps_connection;
                 misses.refused += u32::from(is_refused);
-                misses.is_recent |= misses.is_lasting;
-                if !is_usual {
-                    misses.is_lasting = misses.count > STALE_ATTEMPTS;
+                misses.usual = if is_usual { misses.usual + 1 } else { 0 };
+                misses.is_recent = !(is_usual && odds.is_some_and(|it| it.is_exhausted(misses.usual)));
+                if !is_usual || misses.usual == misses.count {
                     misses.may_be_chance = misses.declined == misses.count
                         && odds.is_some_and(|it| it.allow(misses.count, error));
                     error.clone_into(&mut misses.last_error);
-                    (misses.is_recent, misses.is_last_refused) = (true, is_refused);
+                    misses.is_last_refused = is_refused;
                 }
             }
         }
@@ -213,6 +210,11 @@ mod tests {
         criteria
     }
 
+    /// A read that succeeds, and these operations again and again.
+    fn always(words: &str) -> String {
+        format!("r0+{}", format!(" {words}").repeat(100))
+    }
+
     fn missed(before: &str, after: &str) -> Option<Criterion> {
         let criteria = played(before, "");
         play(&criteria, after, false);
@@ -244,21 +246,18 @@ mod tests {
     #[test]
     fn only_a_usual_refusal_counts_as_an_answer() {
         let (stall, many) = (Some(Criterion::Answer("f".into())), " o0+".repeat(30));
-        assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0-"), None);
-        assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0!"), stall, "it has another reason");
-        assert_eq!(missed(&format!("o0-{many}"), "r0+ o0-"), stall, "it was an exception");
-        assert_eq!(missed(&format!("{many} o0-"), "r0+ o0-"), None, "sold out before the faults");
-        assert_eq!(missed("o0- o0+ o0- o0+", "r0+ o0- o0? o0-"), stall, "the accepted requests hang");
+        assert_eq!(missed("o0- o0+ o0- o0+", &always("o0-")), None);
+        assert_eq!(missed("o0- o0+ o0- o0+", &always("o0!")), stall, "it has another reason");
+        assert_eq!(missed(&format!("o0-{many}"), &always("o0-")), stall, "it was an exception");
+        assert_eq!(missed(&format!("{many} o0-"), &always("o0-")), None, "sold out before the faults");
+        assert_eq!(missed("o0- o0+ o0- o0+", &always("o0- o0? o0-")), stall, "the accepted requests hang");
     }
 
     #[test]
-    fn usual_refusals_make_up_only_for_early_misses() {
-        for (refusals, open) in [(1, 0), (20, 1)] {
-            let criteria = played("o0- o0+ o0- o0+", "");
-            play(&criteria, &format!("r0+{} o0?", " o0-".repeat(refusals)), false);
-            criteria.await_open();
-            play(&criteria, "o0- o0-", false);
-            assert_eq!(criteria.missed().len(), open);
+    fn only_many_usual_refusals_make_up_for_a_miss() {
+        for (refusals, is_missed) in [(3, true), (50, false)] {
+            let after = format!("r0+ o0?{}", " o0-".repeat(refusals));
+            assert_eq!(missed("o0- o0+ o0- o0+", &after).is_some(), is_missed);
         }
     }
 
@@ -273,9 +272,9 @@ mod tests {
 
     #[test]
     fn a_function_that_is_refused_from_the_start_is_unmet() {
-        for (calm, is_unmet) in [("r0+ o0-", true), ("r0+ o0- o0+", false)] {
+        for (calm, is_unmet) in [("r0+ o0-", true), ("r0+ o0- o0+ o0-", false)] {
             let criteria = played(calm, "o0-");
-            play(&criteria, "r0+ o0-", false);
+            play(&criteria, &always("o0-"), false);
             assert_eq!((criteria.missed().len(), criteria.open_unmet()), (0, is_unmet));
         }
     }
@@ -284,7 +283,7 @@ mod tests {
     fn standbys_refusals_and_later_misses_are_no_stall() {
         assert_eq!(missed("w0+ w1?", "w0? w1+"), None, "the primary has changed");
         assert_eq!(missed("w0+ r1+", "w0+ w1-"), None, "a node that refuses is alive");
-        assert_eq!(missed("o0+ o0- r0+", "r0+ o0-"), None, "sold out");
+        assert_eq!(missed("o0+ o0- r0+", &always("o0-")), None, "sold out");
         assert_eq!(missed("w0+ w1+", "w0+ w0? w1+"), None);
         assert_eq!(missed("r0+ w0?", "r0+ w0?"), None, "writes never worked");
     }

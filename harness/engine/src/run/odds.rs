@@ -6,10 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 const CHANCE_MAX: f64 = 1e-4;
 /// Nor is it if it is this long, unless the function has worked, and has had the same error without faults.
 const ATTEMPTS_ENOUGH: u32 = 60;
+/// A series of usual refusals that is this improbable shows that nothing is left to accept.
+const CHANCE_OF_EXHAUSTION: f64 = 1e-3;
 /// Failures are usual if there is one for so many successes, not counting the first.
 const SUCCESSES_PER_FAILURE: u32 = 10;
 /// A word of an error that has had so many values is a key or an amount, and says nothing of its kind.
-const VALUES_OF_A_KEY: usize = 5;
+const VALUES_OF_A_KEY: usize = 12;
 /// The number of an error's first words that are compared.
 const WORDS_MAX: usize = 40;
 
@@ -80,6 +82,11 @@ impl Odds {
     pub fn allow(&self, series: u32, error: &str) -> bool {
         let length = if self.ok == 0 { self.since.all } else { series };
         (length < ATTEMPTS_ENOUGH || self.is_usual(error)) && self.of_series(length) > CHANCE_MAX
+    }
+
+    /// Whether the function has nothing left to accept, as when a stock is sold out, given so many usual refusals in a row.
+    pub fn is_exhausted(&self, series: u32) -> bool {
+        self.of_series(series) <= CHANCE_OF_EXHAUSTION
     }
 
     /// The probability that so many attempts in a row fail, by Laplace's rule of succession.

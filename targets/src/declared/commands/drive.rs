@@ -327,7 +327,7 @@ impl<'a> Driver<'a> {
         loop {
             let waited = begun.elapsed();
             let traffic = TrafficSince::now(&self.executor.on);
-            let Some(execution) = self.alone(command, node).await? else { return Ok(false) };
+            let Some(execution) = self.beside_suppliers(command, node).await? else { return Ok(false) };
             if kind == AGAIN
                 && (waited < limit || !execution.is_broken())
                 && waited < 3 * limit
@@ -356,11 +356,6 @@ impl<'a> Driver<'a> {
                 }
                 Ended::Failed(_) => match backlog.after(waited, limit, &execution.output, 0) {
                     Prospect::TryAgain => None,
-                    Prospect::Stuck if execution.may_be_refused() && self.is_judged_by_more_than(command) => {
-                        conclude(false);
-                        self.judge.doubt_refused(&command.name, &execution);
-                        return Ok(false);
-                    }
                     Prospect::Stuck => Some(format!(", still {} s after recovery", waited.as_secs())),
                     Prospect::Draining => {
                         conclude(true);
@@ -378,17 +373,16 @@ impl<'a> Driver<'a> {
                     self.run_each(&self.suppliers(command)).await?;
                     None
                 }
-                Ended::TimedOut if begun.elapsed() >= limit && self.proven_drivers().len() > 1 => {
-                    conclude(false);
-                    self.judge.count_kill(&command.name, &execution);
-                    self.judge.doubt_refused(&command.name, &execution);
-                    return Ok(false);
-                }
                 Ended::Skipped | Ended::TimedOut | Ended::Killed => {
                     (begun.elapsed() >= limit).then(String::new)
                 }
             };
-            if let Some(when) = when {
+            if when.is_some() && self.may_lack_work(&execution) && !traffic.is_only_refusals() {
+                conclude(false);
+                self.judge.count_kill(&command.name, &execution);
+                self.judge.doubt_driver(&command.name, &execution.summary());
+                return Ok(false);
+            } else if let Some(when) = when {
                 conclude(true);
                 let unnamed = node.filter(|_| self.executor.test.on.is_none());
                 let place =

@@ -85,6 +85,10 @@ impl Judge {
         self.tallies().get(name).is_some_and(|tally| tally.timed_out > 0)
     }
 
+    pub fn kills(&self, name: &str) -> u32 {
+        self.tallies().get(name).map_or(0, |tally| tally.killed)
+    }
+
     pub fn add_time_of_pass(&self, name: &str, time: Duration) {
         self.tallies().entry(name.to_owned()).or_default().time_of_passes += time;
     }
@@ -97,10 +101,9 @@ impl Judge {
     }
 
     /// Leaves the run without a verdict, and a hunt too: a stall looks the same as a stock or a queue that has run out.
-    pub fn doubt_refused(&self, name: &str, execution: &Execution) {
+    pub fn doubt_driver(&self, name: &str, how: &str) {
         let why = format!(
-            "it no longer passes after the faults ({}); if that is a right answer, let it exit with 0",
-            execution.summary()
+            "it no longer passes after the faults ({how}); if that is a right answer, let it exit with 0"
         );
         self.expect(FINALLY, name, &why);
     }

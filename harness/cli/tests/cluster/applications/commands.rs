@@ -259,7 +259,8 @@ pub fn each_driver_must_work_again() {
         run_of(&templates("violations: [3]", &commands), "simulated", 1, faults)
     };
     run(FAULT, "rm item", "touch item").assert(0, "Valid");
-    run(FAULT, "true", "echo Connection refused; exit 1").assert(1, "`t/parallel_driver_b`");
+    run(FAULT, "true", "echo Connection refused; exit 1").assert(2, "`t/parallel_driver_b`");
+    run(FAULT, "rm -f item; sleep 1; rm item", "touch item").assert(0, "Valid");
     run(FAULT, "echo sold out; exit 1", "true").assert(2, "no longer passes after the faults");
     let early = "schedule: {at: 500ms, fault: kill, for: 500ms}";
     for faults in [early, FAULT] {
@@ -272,4 +273,7 @@ pub fn each_driver_must_work_again() {
         ("t/eventually_e", "bash -c ': < /dev/tcp/db/7001'"),
     ];
     run_of(&templates("", &hangs), "simulated", 1, FAULT).assert(1, "although it had passed");
+    let every_other = hangs[0].1.replace("sleep 999", "mkdir turn || { rmdir turn; sleep 999; }");
+    run_of(&templates("timeout: 2s", &[(hangs[0].0, &every_other), hangs[1]]), "simulated", 1, early)
+        .assert(2, "some of its executions time out");
 }

@@ -2,20 +2,25 @@
 
 use std::time::{Duration, Instant};
 
-use squall_engine::Error;
+use squall_engine::{Error, Stop};
 
-use super::{ANY_FINAL, Driver, NOT_RUN};
+use super::{ANY_FINAL, Driver, NOT_RUN, PAUSES};
+use crate::declared::commands::evidence::Disturbance;
+use crate::declared::commands::execute::Execution;
 use crate::declared::commands::judge::{AGAIN, FINALLY};
 use crate::declared::commands::plan::{Kind, TestCommand};
+use crate::declared::commands::suite::Cause;
 
-/// How often a driver that has hung must pass again, because it may draw another request each time.
+/// How often in a row a driver that has hung must pass again, because it may draw another request each time.
 const PASSES_AFTER_A_HANG: usize = 12;
 
 impl Driver<'_> {
     /// The commands of a template that may be repeated, and have passed.
     pub(super) fn proven_drivers(&self) -> Vec<&TestCommand> {
         let mut drivers = self.of(&[Kind::Parallel, Kind::Serial, Kind::Anytime]);
-        drivers.retain(|driver| self.executor.test.has_templates() && self.judge.has_passed(&driver.name));
+        // An `anytime_` may depend on a singleton, which runs only once.
+        let may_repeat = self.executor.test.has_templates() && self.of(&[Kind::Singleton]).is_empty();
+        drivers.retain(|driver| may_repeat && self.judge.has_passed(&driver.name));
         drivers
     }
 
@@ -30,10 +35,43 @@ impl Driver<'_> {
         others
     }
 
-    /// Whether a template has a final command, or another driver that works.
-    pub(super) fn is_judged_by_more_than(&self, driver: &TestCommand) -> bool {
-        self.executor.test.has_templates() && !self.of(&[Kind::Eventually, Kind::Finally]).is_empty()
-            || self.suppliers(driver).iter().any(|it| !self.judge.is_failing(&it.name))
+    /// Whether a driver of a sound system can end like this, because a stock has run out or another driver has given it nothing.
+    pub(super) fn may_lack_work(&self, execution: &Execution) -> bool {
+        self.executor.test.has_templates()
+            && execution.cause() != Some(Cause::WrongAnswer)
+            && (execution.may_be_refused() || self.proven_drivers().len() > 1)
+    }
+
+    /// Runs a command. While it lasts, those drivers that may run beside it take turns, because it may be watching for their work.
+    pub(super) async fn beside_suppliers(
+        &self,
+        command: &TestCommand,
+        node: Option<usize>,
+    ) -> Result<Option<Execution>, Error> {
+        let mut suppliers = self.suppliers(command);
+        suppliers
+            .retain(|it| command.kind == Kind::Anytime || [command.kind, it.kind] == [Kind::Parallel; 2]);
+        let done = Stop::default();
+        let run = async {
+            let execution = self.alone(command, node).await;
+            done.stop("the command has ended");
+            execution
+        };
+        let supply = async {
+            for supplier in suppliers.iter().cycle() {
+                if tokio::time::timeout(PAUSES.0, done.stopped()).await.is_ok() {
+                    break;
+                } else if !self.is_hanging(supplier) {
+                    self.run_driver(1, supplier, &self.executor.on.stop, Disturbance::default()).await?;
+                }
+            }
+            Ok(())
+        };
+        Ok(tokio::try_join!(run, supply)?.0)
+    }
+
+    fn is_hanging(&self, driver: &TestCommand) -> bool {
+        self.judge.has_hung(&driver.name) && self.judge.is_failing(&driver.name)
     }
 
     pub(super) async fn run_each(&self, drivers: &[&TestCommand]) -> Result<(), Error> {
@@ -49,12 +87,18 @@ impl Driver<'_> {
         let begun = Instant::now();
         let mut suppliers = self.suppliers(driver);
         // Another consumer would take what was meant for this one.
-        suppliers.retain(|it| !(self.judge.has_hung(&it.name) && self.judge.is_failing(&it.name)));
-        for _ in 0..PASSES_AFTER_A_HANG {
+        suppliers.retain(|it| !self.is_hanging(it));
+        let (mut passes, before) = (0, self.judge.kills(&driver.name));
+        while passes < PASSES_AFTER_A_HANG && (passes == 0 || begun.elapsed() < limit) {
             self.run_each(&suppliers).await?;
-            if !self.until_passed(AGAIN, driver, limit).await? || begun.elapsed() >= limit {
-                break;
+            let kills = self.judge.kills(&driver.name);
+            if !self.until_passed(AGAIN, driver, limit).await? {
+                return Ok(());
             }
+            passes = if self.judge.kills(&driver.name) == kills { passes + 1 } else { 1 };
+        }
+        if passes < PASSES_AFTER_A_HANG && self.judge.kills(&driver.name) > before {
+            self.judge.doubt_driver(&driver.name, "some of its executions time out");
         }
         Ok(())
     }

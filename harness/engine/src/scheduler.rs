@@ -40,6 +40,10 @@ const OVERDUE_MAX: u64 = 10_000_000;
 const GENTLE_PAUSES: (u64, u64) = (2_000_000, 1_000_000_000);
 /// It waits no longer for an operation to be due. At a low rate, none might try whether the system has recovered.
 const GENTLE_WAIT_MAX: u64 = 2_000_000_000;
+/// After so many nanoseconds of a resumed load, half of its operations are drawn again, up to so often, until they have a
+/// function that has yet to succeed. A rare one would otherwise never be tried.
+const REDRAW_AFTER: u64 = 5_000_000_000;
+const REDRAWS_MAX: i64 = 200;
 
 /// The row of an operation that was not sent.
 #[doc(hidden)]
@@ -349,7 +353,10 @@ impl Task {
                         worker.held = Some((op, due));
                         break;
                     }
-                    self.start(worker, op, at).await;
+                    let redraws = at - since > REDRAW_AFTER && worker.index.is_multiple_of(2);
+                    let owed =
+                        if redraws { self.draw_owed(&op, worker.id, worker.index).await } else { None };
+                    self.start(worker, owed.unwrap_or(op), at).await;
                 }
             }
         }
@@ -386,6 +393,22 @@ impl Task {
         let via = Via { net: &*self.stage.net, slot: worker, layout: &self.stage.layout };
         let drawn = own.generate(worker, index, op.value.as_int().unwrap_or(0), via).await;
         drawn.inspect_err(|e| self.stage.stop.stop(&e.to_string())).ok()
+    }
+
+    /// Draws for a placeholder with other seeds, until the function is one that the recovery waits for.
+    async fn draw_owed(&self, placeholder: &Operation, worker: usize, index: u64) -> Option<Operation> {
+        let owed = self.observer.as_ref()?.criteria.open_functions();
+        let seed = placeholder.value.as_int().filter(|_| placeholder.on == TO_GENERATE)?;
+        // They take turns, or a frequent one would crowd out the others.
+        let wanted = &owed[(worker + index as usize / 2).checked_rem(owed.len())?];
+        for attempt in 0..REDRAWS_MAX {
+            let other = Operation { value: (seed ^ attempt).into(), ..placeholder.clone() };
+            let drawn = self.generated(other, worker, index).await?;
+            if drawn.f == *wanted {
+                return Some(drawn);
+            }
+        }
+        None
     }
 
     fn ask(&self, worker: &Worker, now: u64) -> Next {

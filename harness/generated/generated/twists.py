@@ -200,6 +200,12 @@ TWISTS: dict[str, Twist] = {
         {"bug": "locked", "in": "db", "when": "restarted"},
         needs="kill",
     ),
+    "rare-writes-hang": Twist(
+        {**OWN, "package": "python", "refusals": "no"},
+        {"bug": "locked", "in": "db", "when": "restarted", "rare-writes": "yes"},
+        needs="kill",
+        weight=1,
+    ),
     "drivers-hang-for-good": Twist(
         {**CHECKED, "way": "templates"},
         {"bug": "locked", "in": "db", "when": "later"},

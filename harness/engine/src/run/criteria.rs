@@ -134,6 +134,12 @@ impl RecoveryCriteria {
         }
     }
 
+    /// The functions of a client program that have yet to succeed again.
+    pub fn open_functions(&self) -> Vec<Arc<str>> {
+        let function = |it: &Criterion| if let Criterion::Answer(f) = it { Some(f.clone()) } else { None };
+        self.state().open.keys().filter_map(function).collect()
+    }
+
     /// Whether any operation has succeeded.
     pub fn has_served(&self) -> bool {
         self.state().known.contains(&Criterion::Succeed)

@@ -168,6 +168,8 @@ if CARELESS == "in-a-pool":
     POOL.submit(time.sleep, 0)
 if SETTINGS.get("refusals") == "yes":
     squall.operation(read_only=True)(browse)
+elif "rare-writes=yes" in Path(__file__).with_name("bug.conf").read_text():
+    squall.operation(read_only=True, weight=60)(browse)
 if CARELESS == "async-setup":
     squall.setup(prepare)
 if SETTINGS.get("own") != "yes":

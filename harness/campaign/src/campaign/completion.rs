@@ -172,6 +172,10 @@ mod tests {
             assert!(warning.starts_with(&format!("{UNTESTED}{unsent}")), "{warning}");
             assert!(campaign.warning_of_untested_crashes(&Registry::default()).is_some());
             campaign.faults = vec![vec![Choice::named("kill")]];
+            assert!(
+                campaign.warning_of_untested_crashes(&Registry::default()).unwrap().contains("durability")
+            );
+            campaign.faults[0].push(Choice::named("power-loss"));
             assert_eq!(campaign.warning_of_untested_crashes(&Registry::default()), None);
         }
     }

@@ -41,10 +41,13 @@ async fn a_run_draws_a_role_and_then_trouble_within_it() {
     let scenarios =
         |role: &str| Vec::from_iter(possible.iter().filter(|it| it.0 == role).map(|it| &*it.1)).join(" ");
     let of_replicas = "errors filled inputs races random rotation saturated takeovers tears timeouts";
-    assert_eq!(scenarios("db"), format!("crashes elections {of_replicas}"));
-    assert_eq!(scenarios("locks"), format!("crashes {of_replicas}"));
-    assert_eq!(scenarios("app"), "crashes filled inputs races random saturated tears timeouts");
-    assert_eq!(scenarios("cache"), "crashes errors filled inputs races random saturated tears timeouts");
+    assert_eq!(scenarios("db"), format!("blackout crashes elections {of_replicas}"));
+    assert_eq!(scenarios("locks"), format!("blackout crashes {of_replicas}"));
+    assert_eq!(scenarios("app"), "blackout crashes filled inputs races random saturated tears timeouts");
+    assert_eq!(
+        scenarios("cache"),
+        "blackout crashes errors filled inputs races random saturated tears timeouts"
+    );
     assert_eq!(scenarios("all"), "random requests");
     for Draw { plan, choices } in &draws {
         let role = choices["role"].as_str();

@@ -103,6 +103,22 @@ pub(crate) async fn ask_all(
     waiting
 }
 
+impl Deployment {
+    /// Gives the probes of a recovered cluster at most `limit` to pass again, because they may wait for later writes to spread.
+    #[doc(hidden)]
+    pub async fn await_healed(self: &Arc<Self>, limit: Duration) {
+        let (begun, mut last) = (Instant::now(), vec![String::new(); self.nodes.len()]);
+        let is_virtual = self.nodes.iter().any(|node| node.has_virtual_time());
+        while begun.elapsed() < limit && !self.stop.is_stopped() {
+            let ask = patience(Duration::from_secs(1), begun);
+            if ask_all(self, ask, Question::Healed { tired: true }, &mut last).await.is_empty() {
+                break;
+            }
+            tokio::time::sleep(recovery_pause(is_virtual, begun.elapsed(), limit)).await;
+        }
+    }
+}
+
 /// Whether a program of this node has ended.
 pub(crate) fn ended(deployment: &Deployment, node: usize) -> bool {
     let over =

@@ -232,7 +232,7 @@ impl<'a> Driver<'a> {
             self.judge.suspect_if_overdue(&command.name, begun.elapsed());
             // The other slots do the same meanwhile. Drivers that run again must not meet what a kill has left.
             tokio::time::sleep(LOOK_EVERY).await;
-            if self.proven_drivers().iter().any(|it| self.is_suspect(it)) {
+            if self.commands.iter().any(|it| self.judge.has_passed(&it.name) && self.is_suspect(it)) {
                 pending::<()>().await;
             }
         };
@@ -418,11 +418,16 @@ impl<'a> Driver<'a> {
     }
 
     async fn conclude_listed(&self, limit: Duration) -> Result<(), Error> {
+        let mut has_written = false;
         for command in &self.commands {
+            if command.kind == Kind::Finally && std::mem::take(&mut has_written) {
+                self.executor.on.await_healed(limit).await;
+            }
             match command.kind {
                 Kind::Eventually => _ = self.until_passed(EVENTUALLY, command, limit).await?,
                 Kind::Finally => self.once(command).await?,
                 Kind::Parallel if self.judge.has_passed(&command.name) => {
+                    has_written = true;
                     self.until_passed(AGAIN, command, limit).await?;
                 }
                 _ => {}

@@ -103,7 +103,7 @@ impl Judge {
     /// Leaves the run without a verdict, and a hunt too: a stall looks the same as a stock or a queue that has run out.
     pub fn doubt_driver(&self, name: &str, how: &str) {
         let why = format!(
-            "it no longer passes after the faults ({how}); if that is a right answer, let it exit with 0"
+            "it worked before, but no longer passes after the faults ({how}); if it only lacks work, let it exit with 0 then"
         );
         self.expect(FINALLY, name, &why);
     }

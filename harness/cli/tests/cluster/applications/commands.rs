@@ -277,3 +277,23 @@ pub fn each_driver_must_work_again() {
     run_of(&templates("timeout: 2s", &[(hangs[0].0, &every_other), hangs[1]]), "simulated", 1, early)
         .assert(2, "some of its executions time out");
 }
+
+pub fn repeated_drivers_keep_the_rules() {
+    const FAULT: &str = "schedule: {at: 1s, fault: kill, for: 3s}";
+    let driver = "bash -c ': < /dev/tcp/db/7001' || exit 1; mkdir alone || exit 3; sleep 0.3; rmdir alone";
+    let commands = [("t/parallel_driver_a", driver), ("t/parallel_driver_b", driver)];
+    run_of(&templates("violations: [3], concurrency: 1", &commands), "simulated", 1, FAULT)
+        .assert(0, "Valid");
+
+    // The probe stands for an index that catches up with the writes.
+    let commands = [
+        ("t/parallel_driver_a", "bash -c ': < /dev/tcp/db/7001' && touch unindexed"),
+        ("t/finally_f", "bash -c ': < /dev/tcp/db/7001' && test ! -e unindexed"),
+    ];
+    let dir = templates("violations: [3]", &commands);
+    let file = dir.path().join("target.yaml");
+    let text = std::fs::read_to_string(&file).expect("a file");
+    let probed = "tests: {command: [sleep, infinity], healed: {command: [rm, -f, unindexed]}, ";
+    std::fs::write(file, text.replace("tests: {", probed)).expect("a file");
+    run_of(&dir, "simulated", 1, FAULT).assert(0, "Valid");
+}

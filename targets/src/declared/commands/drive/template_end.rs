@@ -48,9 +48,10 @@ impl Driver<'_> {
         command: &TestCommand,
         node: Option<usize>,
     ) -> Result<Option<Execution>, Error> {
-        let mut suppliers = self.suppliers(command);
-        suppliers
-            .retain(|it| command.kind == Kind::Anytime || [command.kind, it.kind] == [Kind::Parallel; 2]);
+        let (mut suppliers, may_overlap) = (self.suppliers(command), self.executor.test.concurrency() > 1);
+        suppliers.retain(|it| {
+            command.kind == Kind::Anytime || may_overlap && [command.kind, it.kind] == [Kind::Parallel; 2]
+        });
         let done = Stop::default();
         let run = async {
             let execution = self.alone(command, node).await;
@@ -106,6 +107,7 @@ impl Driver<'_> {
     /// Runs one final command only, because such a command may destroy what it checks.
     pub(super) async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
         let all = self.of(&[Kind::Eventually, Kind::Finally]);
+        let writes_again = self.proven_drivers().iter().any(|it| self.is_suspect(it));
         for driver in self.proven_drivers() {
             if self.judge.has_hung(&driver.name) {
                 self.repeat_after_hang(driver, limit).await?;
@@ -115,6 +117,9 @@ impl Driver<'_> {
         }
         match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
             Some(command) => {
+                if writes_again {
+                    self.executor.on.await_healed(limit).await;
+                }
                 self.judge.expect(FINALLY, &command.name, NOT_RUN);
                 self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
                 self.once(command).await?;

@@ -107,12 +107,11 @@ impl Execution {
             || self.ended != Ended::Passed && self.is_broken()
     }
 
-    /// Whether its exit code is declared to be no violation, and neither its output nor its traffic shows an outage.
+    /// Whether its exit code is declared to be no violation, and it tells of no outage either.
     pub fn may_be_refused(&self) -> bool {
         matches!(self.ended, Ended::Failed(_))
             && self.cause() == Some(Cause::Excused)
             && self.failures().iter().all(|it| Sign::of(it) != Sign::Outage)
-            && self.timeline.as_ref().is_none_or(|it| it.exposure(None).has_answer)
     }
 
     fn has_outage(&self) -> bool {

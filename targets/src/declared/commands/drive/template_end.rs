@@ -36,10 +36,12 @@ impl Driver<'_> {
     }
 
     /// Whether a driver of a sound system can end like this, because a stock has run out or another driver has given it nothing.
+    /// A driver that is the whole test must pass again, like a workload command.
     pub(super) fn may_lack_work(&self, execution: &Execution) -> bool {
         self.executor.test.has_templates()
             && execution.cause() != Some(Cause::WrongAnswer)
-            && (execution.may_be_refused() || self.proven_drivers().len() > 1)
+            && (execution.may_be_refused() && !self.of(&[Kind::Eventually, Kind::Finally]).is_empty()
+                || self.proven_drivers().len() > 1)
     }
 
     /// Runs a command. While it lasts, those drivers that may run beside it take turns, because it may be watching for their work.

@@ -14,7 +14,11 @@ from .pair import Pair
 from .project import Map, Project, yaml
 
 SOURCES = Path(__file__).parent.parent / "programs"
-TEMPLATES = ("main/parallel_driver_check", "main/finally_audit", "main/eventually_audit")
+TEMPLATES = (
+    "main/parallel_driver_check",
+    "main/finally_audit",
+    "main/eventually_audit",
+)
 
 
 class Programs:

@@ -34,7 +34,7 @@ const GATE: [(&str, &str, &str); 7] = [
 ];
 /// Defects that were found once, and that take too long for the gate.
 const NIGHTLY: [(&str, &str, &str); 62] = [
-    ("rare_hangs", "1-6", "twist=rare-writes-hang trial=campaign members=none apps=0"),
+    ("rare_hangs", "1-6", "twist=rare-writes-hang package=python members=none apps=0"),
     (
         "hung_drivers",
         "1-6",

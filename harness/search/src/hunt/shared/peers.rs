@@ -120,6 +120,11 @@ impl Peers {
             unretried: row.unretried.or(Some(duties.retries).filter(|it| !it.is_empty())),
             ..row
         }];
+        // A new store gets its id before the place does, or a merge would take that of a killed worker for a hunt of its own.
+        // A store with runs must stay as it is if the place refuses the worker.
+        if record.report.runs() == 0 {
+            record.save()?;
+        }
         let worker = Worker::join(place.clone(), id, &topic, &serialized(record)).map_err(failed)?;
         let (looked_up, noted, sent_runs, findings, recipes, needs, troubled) = Default::default();
         let (worker, joined) = (Arc::new(worker), Instant::now());

@@ -48,6 +48,9 @@ class Programs:
     def build(self, name: str, work: Path) -> None:
         if name == "templates":
             self.link_templates(work / name)
+        elif name == "templates-with-consumer":
+            self.link_templates(work / name)
+            os.link(self.get("store"), work / name / "main/parallel_driver_consume")
         elif name == "api.pem":
             names = "-subj /CN=api -addext subjectAltName=DNS:api"
             make = f"openssl req -x509 -newkey ed25519 -nodes -days 36500 {names} -keyout -"

@@ -235,7 +235,13 @@ def add_templates(dice: Dice, project: Project) -> None:
         project.roles["tester"] = {"command": ["/bin/sleep", "infinity"]}
         test |= {"on": "tester", "setup_complete": False}
     else:
-        project.programs.add("templates")
-        test["templates"] = "{dir}/templates"
+        consumer = dice.pick("consumer", "none*3 polls waits watches")
+        folder = "templates" if consumer == "none" else "templates-with-consumer"
+        project.programs.add(folder)
+        test["templates"] = "{dir}/" + folder
+        if consumer != "none":
+            env["STORE_CONSUMER"] = consumer
+    if dice["consumer"] != "watches" and dice.one_in("one-at-a-time", 4):
+        test["concurrency"] = 1
     if dice.one_in("template", 3):
         test["template"] = "main"

@@ -2,6 +2,7 @@
 #include "store.h"
 
 #define ACKNOWLEDGED "/tmp/acknowledged"
+#define ORDER "/tmp/order"
 enum Result { PASSED, OUTAGE, WRONG_ANSWER = 3 };
 
 static int report(enum Result result, const char *message) {
@@ -50,5 +51,14 @@ int check(void) {
                        ticket, ticket);
     if (!is_ok(answer)) return outage(answer);
     dprintf(open(ACKNOWLEDGED, O_WRONLY | O_CREAT | O_APPEND, 0644), "%ld\n", ticket);
+    if (setting("consumer", NULL)) close(open(ORDER, O_WRONLY | O_CREAT, 0644));
+    return final_check();
+}
+
+/* A driver that has work only after `check` has booked a ticket. One that watches needs a booking while it runs. */
+int consume(void) {
+    if (is("consumer", "watches")) unlink(ORDER);
+    for (int tries = is("consumer", "polls") ? 1 : 20; unlink(ORDER); sleep_ms(100))
+        if (!--tries) return puts("no order to ship"), OUTAGE;
     return final_check();
 }

@@ -32,6 +32,7 @@ int main(int count, char **arguments) {
         {"verify", verify_storage},
         {"sleep", idle},
         {"parallel_driver_check", check},
+        {"parallel_driver_consume", consume},
         {"finally_audit", final_check},
         {"eventually_audit", final_check},
     };

@@ -115,6 +115,6 @@ Json *ask(const char *endpoint, const char *format, ...) __attribute__((format(p
 const char *audit(List acknowledged, const Json *stored, long *culprit);
 
 /* The parts. */
-int database(void), front(void), member(void), client(void), check(void), final_check(void);
+int database(void), front(void), member(void), client(void), check(void), consume(void), final_check(void);
 int write_storage(void), verify_storage(void);
 int probe(void), status(void), seed(void), members(void), compact(void);

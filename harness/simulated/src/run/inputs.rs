@@ -138,7 +138,9 @@ impl Recorder {
 
     /// Records the file called `path`, which can be opened as `through`.
     fn add(&mut self, path: &Path, through: &Path) {
-        let simulated = ["/proc", "/sys", "/dev"].iter().any(|folder| path.starts_with(folder));
+        // Projects may lie in /dev/shm, which holds ordinary files.
+        let simulated = ["/proc", "/sys", "/dev"].iter().any(|folder| path.starts_with(folder))
+            && !path.starts_with("/dev/shm");
         // A program of an image runs from a copy in the run's folder, and is recorded by its path in the image.
         let copies = path.ancestors().filter(|folder| folder.parent() == Some(&self.dir.join(ROOTS)));
         let copies = copies.last().filter(|folder| folder.extension() == Some(COPIES.as_ref()));
@@ -261,6 +263,16 @@ mod tests {
         std::fs::hard_link(&own, dir.path().join("link")).unwrap();
         recorder.started(std::process::id(), false);
         assert!(!recorder.inputs.files.contains_key(own.to_str().unwrap()), "{:?}", recorder.inputs.files);
+    }
+
+    #[test]
+    fn a_project_in_shared_memory_is_an_input() {
+        let (run, script) =
+            (tempfile::tempdir().unwrap(), tempfile::NamedTempFile::new_in("/dev/shm").unwrap());
+        let mut recorder = Recorder::new(run.path(), Placement::ByLinux).unwrap();
+        recorder.add_all(script.path());
+        recorder.add_all(Path::new("/proc/version"));
+        assert_eq!(Vec::from_iter(recorder.inputs.files.keys().map(Path::new)), [script.path()]);
     }
 
     #[test]

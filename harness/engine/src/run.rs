@@ -15,6 +15,7 @@ pub(crate) mod progress;
 mod recovery;
 pub(crate) mod selection;
 mod sequel;
+mod silences;
 pub(crate) mod sparse;
 
 use std::path::PathBuf;

@@ -210,6 +210,12 @@ impl Load {
         self.run(Mode { until, over: enough, failover, gentle_since }).await
     }
 
+    /// Like [`Load::resume`], but the rate falls from its full value again.
+    pub async fn resume_anew(&mut self, limit: Duration, enough: &Stop, failover: bool) -> Result<(), Error> {
+        self.resumed = None;
+        self.resume(limit, enough, failover).await
+    }
+
     /// Counts the operations that were due but not sent because their worker was busy, which uses up the generator.
     pub fn finish(self) -> Result<Spent, Error> {
         let Load { stage, generator, mut workers, mut driven, until, only, .. } = self;
@@ -448,6 +454,7 @@ impl Task {
         let recorder = &self.stage.recorder;
         self.announce(worker);
         let invoked = recorder.invoke(worker.id, worker.process, op, due);
+        let began_calmly = self.observer.as_ref().is_some_and(|it| !it.was_harmed());
         let deadline = tokio::time::Instant::now() + self.stage.op_timeout;
         if let Some(node) = op.node.filter(|node| *node != worker.at) {
             worker.at = node;
@@ -483,6 +490,8 @@ impl Task {
             let attempt = Attempt {
                 node: worker.at,
                 is_calm: !deployment.was_harmed(),
+                began_calmly,
+                is_member: !deployment.roll.is_out(worker.at),
                 keeps_connection: worker.client.is_some(),
             };
             deployment.criteria.observe(op, &completion, attempt);

@@ -162,7 +162,9 @@ def draw_campaign(dice: Dice, project: Project) -> None:
 
 def add_amendment(dice: Dice, campaign: Map) -> None:
     """Gives the main phase its length by an amendment, which also adds a short pause."""
-    if dice["provider"] == "simulated" and dice.one_in("amendment", 8):
+    # The few operations of `isolation` may all miss so short a pause, which makes the run unknown.
+    may_pause = dice["provider"] == "simulated" and dice["workload"] != "isolation"
+    if may_pause and dice.one_in("amendment", 8):
         pause = {"at": "50ms", "for": "20ms", "fault": aimed(dice, "pause")}
         amendment = {"add": [pause], "end": campaign["time_limit"]}
         campaign["provider"] = {"simulated": {"amendment": amendment}}

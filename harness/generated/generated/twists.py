@@ -195,9 +195,20 @@ TWISTS: dict[str, Twist] = {
         {"bug": "read-only", "in": "db"},
         weight=1,
     ),
+    "read-only-beside-reads": Twist(
+        {**CHECKED, "way": "commands", "report": "plain tap junit words"},
+        {"bug": "read-only", "in": "db", "one-in": "1", "mixed": "yes"},
+        needs="kill",
+        weight=1,
+    ),
     "writes-hang-after-restart": Twist(
         {**CHECKED, "model": "no"},
         {"bug": "locked", "in": "db", "when": "restarted"},
+        needs="kill",
+    ),
+    "some-writes-hang": Twist(
+        {**KEPT, "way": "client own", "model": "no"},
+        {"bug": "locked", "in": "db", "when": "restarted", "some": "yes"},
         needs="kill",
     ),
     "rare-writes-hang": Twist(

@@ -9,7 +9,7 @@ use squall_history::{History, Note};
 pub(crate) fn warnings(history: &History, dir: &Path) -> Vec<String> {
     let warning = |note: &Note| {
         let text = super::target_folder::restore(&note.text, dir);
-        format!("{text}; if it is a check, use `always`, otherwise `Info`")
+        format!("{text}; if it is a check, use `always`, for a refusal `Fail`, otherwise `Info`")
     };
     history.notes.iter().filter(|note| note.kind == OWN_EXCEPTION).map(warning).collect()
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use squall_cluster::{Program, ProgramState};
+use squall_facts::notes::{Recovered, Unready};
 use tokio::task::JoinSet;
 
 use crate::deployment::Deployment;
@@ -105,14 +106,32 @@ pub(crate) async fn ask_all(
 
 impl Deployment {
     /// Gives the probes of a recovered cluster at most `limit` to pass again, because they may wait for later writes to spread.
+    /// If they do not, the cluster has not recovered after all.
     #[doc(hidden)]
     pub async fn await_healed(self: &Arc<Self>, limit: Duration) {
         let (begun, mut last) = (Instant::now(), vec![String::new(); self.nodes.len()]);
         let is_virtual = self.nodes.iter().any(|node| node.has_virtual_time());
-        while begun.elapsed() < limit && !self.stop.is_stopped() {
-            let ask = patience(Duration::from_secs(1), begun);
-            if ask_all(self, ask, Question::Healed { tired: true }, &mut last).await.is_empty() {
-                break;
+        loop {
+            let waiting = ask_all(
+                self,
+                patience(Duration::from_secs(1), begun),
+                Question::Healed { tired: true },
+                &mut last,
+            )
+            .await;
+            if waiting.is_empty() || self.stop.is_stopped() {
+                return;
+            } else if begun.elapsed() >= limit {
+                let unready = Vec::from_iter(
+                    waiting.iter().map(|&it| Unready { node: self.name(it), said: &last[it] }),
+                );
+                let who =
+                    Vec::from_iter(unready.iter().map(|it| format!("{}: {}", it.node, it.said))).join("; ");
+                let failed =
+                    Recovered { recovered: Some(false), unready: Some(unready), ..Recovered::default() };
+                return self
+                    .recorder
+                    .tell(failed.note(None, format!("the probes fail after the test's last writes: {who}")));
             }
             tokio::time::sleep(recovery_pause(is_virtual, begun.elapsed(), limit)).await;
         }

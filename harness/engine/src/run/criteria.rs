@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::odds::Odds;
+use super::odds::{Odds, names_a_refusal};
+use super::silences::Silences;
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
@@ -30,6 +31,10 @@ pub(crate) struct Attempt {
     pub node: usize,
     /// Whether no fault has begun yet.
     pub is_calm: bool,
+    /// Whether none had begun at its start.
+    pub began_calmly: bool,
+    /// Whether its node belongs to the cluster.
+    pub is_member: bool,
     /// A client program's connection is dropped unless it has got a definite answer.
     pub keeps_connection: bool,
 }
@@ -67,6 +72,7 @@ struct State {
     serving: BTreeSet<usize>,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
+    silences: Silences,
 }
 
 /// The criteria of a run's cluster.
@@ -80,16 +86,24 @@ impl RecoveryCriteria {
 
     /// Takes note of an operation.
     pub fn observe(&self, op: &Operation, completion: &Completion, attempt: Attempt) {
-        let Attempt { node, is_calm, keeps_connection } = attempt;
+        let Attempt { node, is_calm, began_calmly, is_member, keeps_connection } = attempt;
         let is_ok = matches!(completion.outcome, Outcome::Ok(_));
         let meta = completion.meta.as_deref();
         let was_sent = meta.is_none_or(|meta| meta.row.as_deref() != Some(crate::scheduler::NO_CONNECTION));
+        let error = meta.and_then(|meta| meta.error.as_deref()).unwrap_or_default();
         // A read also fails if it gets no answer.
-        let is_refused = completion.outcome == Outcome::Fail && was_sent && !op.read_only;
+        let is_refused = was_sent
+            && (completion.outcome == Outcome::Fail && !op.read_only
+                || op.on == OWN && !is_ok && names_a_refusal(error));
         let state = &mut *self.state();
         let has_timed_out = meta.is_some_and(|meta| meta.row.as_deref() == Some("op-timeout"));
         let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
-        let error = meta.and_then(|meta| meta.error.as_deref()).unwrap_or_default();
+        if was_sent && is_member {
+            let is_own_outage = op.on == OWN && op.read_only && is_declined && !keeps_connection;
+            let is_silent =
+                (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !is_refused;
+            state.silences.add(&op.f, node, began_calmly, is_silent.then_some(error));
+        }
         let of_operation = match op.on {
             OWN => {
                 let odds = state.odds.entry(op.f.clone()).or_default();
@@ -138,6 +152,10 @@ impl RecoveryCriteria {
     pub fn open_functions(&self) -> Vec<Arc<str>> {
         let function = |it: &Criterion| if let Criterion::Answer(f) = it { Some(f.clone()) } else { None };
         self.state().open.keys().filter_map(function).collect()
+    }
+
+    pub(super) fn with_silences<T>(&self, call: impl FnOnce(&mut Silences) -> T) -> T {
+        call(&mut self.state().silences)
     }
 
     /// Whether any operation has succeeded.
@@ -200,8 +218,13 @@ mod tests {
                 b'!' => Completion::fail("row", "closed"),
                 _ => Completion::info("row", "silence"),
             };
-            let attempt =
-                Attempt { node: usize::from(word[1] - b'0'), is_calm, keeps_connection: word[2] == b'-' };
+            let attempt = Attempt {
+                node: usize::from(word[1] - b'0'),
+                is_calm,
+                began_calmly: is_calm,
+                is_member: true,
+                keeps_connection: word[2] == b'-',
+            };
             criteria.observe(&op, &completion, attempt);
         }
     }

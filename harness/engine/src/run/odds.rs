@@ -40,6 +40,18 @@ fn words(error: &str) -> Vec<&str> {
     error.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty()).take(WORDS_MAX).collect()
 }
 
+/// Whether an error that a client library has raised is an answer: a status from 400 to 499, or a violated constraint.
+pub(super) fn names_a_refusal(error: &str) -> bool {
+    let error = error.to_lowercase();
+    let has_any = |parts: &[&str]| parts.iter().any(|it| error.contains(it));
+    let is_status = |pair: &[&str]| {
+        ["http", "error", "status", "code"].iter().any(|it| pair[0].ends_with(it))
+            && matches!(pair[1].parse(), Ok(400..=407_u16 | 409..=498))
+    };
+    words(&error).windows(2).any(is_status)
+        || has_any(&["integrityerror", "constraint", "duplicate key", "duplicate entry"])
+}
+
 impl Odds {
     pub fn add_success(&mut self) {
         let Failures { all, familiar } = std::mem::take(&mut self.since);
@@ -114,6 +126,19 @@ mod tests {
             ('a'..='z').for_each(|key| odds.add_failure(&calm.replace('#', &key.to_string()), true));
             assert_eq!(odds.is_familiar(later), is_same, "{later}");
         }
+    }
+
+    #[test]
+    fn libraries_raise_refusals_and_outages() {
+        let refusals = [
+            "HTTPError: HTTP Error 409: Conflict",
+            "HTTPError: 404 Client Error: Not Found",
+            "Request failed with status code 422",
+            "UNIQUE constraint failed: seats.id",
+        ];
+        let outages =
+            ["HTTP 503 for /seats/409", "HTTP Error 408", "HTTPSConnectionPool(port=443): timed out"];
+        assert_eq!((refusals.map(names_a_refusal), outages.map(names_a_refusal)), ([true; 4], [false; 3]));
     }
 
     #[test]

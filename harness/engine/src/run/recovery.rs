@@ -10,6 +10,7 @@ use crate::Error;
 use crate::deployment::ready;
 use crate::described::{self, OWN, Restart, needs_no_client};
 use crate::run::criteria::{Criterion, Misses};
+use crate::run::silences::{Silences, Unsteady};
 use crate::scheduler::Load;
 
 /// How long a node may take to detect that its data is corrupted.
@@ -17,6 +18,9 @@ const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 
 /// How long a node may refuse to serve after an I/O error, before it is restarted once.
 const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
+
+/// How long operations are started in the first round that looks for unanswered ones. Each later round has that much more.
+const ROUND_TIME: Duration = Duration::from_secs(3);
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
@@ -66,8 +70,15 @@ impl ActiveRun<'_> {
             self.trouble()?;
             served = Some(Instant::now());
         }
+        let mut unsteady = None;
+        if served.is_some() && missed.is_empty() && never.is_empty() && load.only.is_none() {
+            unsteady = self.wait_until_steady(load, &mut served).await?;
+            self.trouble()?;
+        }
         // The probes come last too, because `healed` may wait for replicas to agree on what was just written.
-        let Some(probed) = self.wait_for_probes(healed, served.unwrap_or(healed), true).await else {
+        let Some(probed) =
+            self.wait_for_probes(healed, served.map_or(healed, |_| Instant::now()), true).await
+        else {
             return Ok(Recovery::Failed);
         };
         let seconds = served.unwrap_or(probed).duration_since(healed).as_secs_f64();
@@ -94,6 +105,16 @@ impl ActiveRun<'_> {
             self.note_each(NEVER_SERVED, &never, |what, misses| {
                 format!("the probes pass, but no {what} has ever succeeded ({})", attempts(misses, seconds))
             })
+        } else if let Some(Unsteady { silent, all, last }) = unsteady {
+            for (f, (node, error)) in last {
+                let node = deployment.name(node);
+                let why = format!(
+                    "{silent} of {all} operations still get no answer {seconds:.0} s after healing, unlike before the faults; \
+                     the last `{f}`, on {node}: {error}"
+                );
+                self.note_undecided(Some(&format!("unsteady/{f}")), why);
+            }
+            Recovery::Partial
         } else {
             self.tell(decided(true, seconds).note(None, "every node serves requests again"));
             self.phase("recovered");
@@ -115,6 +136,40 @@ impl ActiveRun<'_> {
             load.resume(limit - first_part, &met, self.spec.workers < self.client_nodes()).await?;
         }
         Ok(criteria.missed())
+    }
+
+    /// Resumes the workload in rounds until one is answered steadily, and sets `served` to its start. Returns the last round
+    /// if that began after the limit and is still unsteady.
+    async fn wait_until_steady(
+        &self,
+        load: &mut Load,
+        served: &mut Option<Instant>,
+    ) -> Result<Option<Unsteady>, Error> {
+        let (deployment, limit) = (&self.deployment, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
+        if !deployment.criteria.with_silences(|it| it.is_recent()) {
+            return Ok(None);
+        }
+        deployment.set_awaited(Some("all operations to be answered again".into()));
+        let (begun, mut round) = (Instant::now(), 0);
+        loop {
+            round += 1;
+            // The third round is the first after a restart.
+            let is_last = round > 2 && begun.elapsed() >= limit;
+            *served = Some(Instant::now());
+            let over = deployment.criteria.with_silences(|it| it.begin_round(round));
+            load.resume_anew(ROUND_TIME * round, &over, self.spec.workers < self.client_nodes()).await?;
+            let unsteady = deployment.criteria.with_silences(Silences::end_round);
+            if unsteady.is_none() || deployment.stop.is_stopped() || self.room.is_short() {
+                return Ok(None);
+            } else if is_last {
+                return Ok(unsteady);
+            } else if round == 2 {
+                self.restart_excused(&Vec::from_iter(0..deployment.nodes.len())).await;
+            }
+            // The first round may only have met stale connections.
+            let pause = (limit / 4 * (round - 1)).min(limit.saturating_sub(begun.elapsed()));
+            _ = tokio::time::timeout(pause, deployment.stop.stopped()).await;
+        }
     }
 
     fn note_stall(&self, criterion: &Criterion, misses: &Misses, seconds: f64) -> Recovery {

@@ -46,6 +46,7 @@ int final_check(void) {
 }
 
 int check(void) {
+    if (is("mixed", "yes") && random_number() % 2) return final_check();
     long ticket = random_number();
     Json *answer = ask(setting("server", ""), "{\"once\":%ld,\"on\":\"set\",\"f\":\"add\",\"key\":0,\"value\":%ld}",
                        ticket, ticket);

@@ -94,7 +94,8 @@ static char *answer(const char *line, Link *unused) {
     else
         text = changes_state(request) ? change(request, line) : apply(request, latest);
     pthread_mutex_unlock(&turn);
-    while (changes_state(request) && is_of_test(request) && sabotaged("locked")) pause();
+    bool may_hang = changes_state(request) && is_of_test(request) && (!is("some", "yes") || random_number() % 3);
+    while (may_hang && sabotaged("locked")) pause();
     release(request);
     return text;
 }

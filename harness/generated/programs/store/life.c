@@ -96,7 +96,7 @@ void begin_life(const char *part) {
     if (!is_restarted && is("bug", "bad-first-start") && random_number() % 2 && sabotaged("bad-first-start")) abort();
     if (!is_restarted && is("bug", "unusable") && random_number() % 3 == 0 && sabotaged("unusable")) mark("unusable");
     bool may_stall = is_restarted && (is("bug", "read-only") || is("bug", "unreadable"));
-    if (may_stall && random_number() % 3 == 0 && sabotaged(setting("bug", ""))) mark("unusable");
+    if (may_stall && random_number() % number("one-in", 3) == 0 && sabotaged(setting("bug", ""))) mark("unusable");
     sleep_ms(number("delay", 0));
     born = now_ms();
     dprintf(1, "%s serves since %ld\n", part, (long)time(NULL));

@@ -1,5 +1,6 @@
 //! Decides when each test command runs.
 
+mod steadiness;
 mod template_end;
 
 use std::collections::BTreeMap;
@@ -232,7 +233,7 @@ impl<'a> Driver<'a> {
             self.judge.suspect_if_overdue(&command.name, begun.elapsed());
             // The other slots do the same meanwhile. Drivers that run again must not meet what a kill has left.
             tokio::time::sleep(LOOK_EVERY).await;
-            if self.commands.iter().any(|it| self.judge.has_passed(&it.name) && self.is_suspect(it)) {
+            if self.commands.iter().any(|it| self.is_suspect(it)) {
                 pending::<()>().await;
             }
         };
@@ -427,11 +428,13 @@ impl<'a> Driver<'a> {
                 Kind::Eventually => _ = self.until_passed(EVENTUALLY, command, limit).await?,
                 Kind::Finally => self.once(command).await?,
                 Kind::Parallel if self.judge.has_passed(&command.name) => {
-                    has_written = true;
-                    self.until_passed(AGAIN, command, limit).await?;
+                    has_written |= self.until_served(command, limit).await?;
                 }
                 _ => {}
             }
+        }
+        if has_written {
+            self.executor.on.await_healed(limit).await;
         }
         Ok(())
     }

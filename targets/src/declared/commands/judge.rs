@@ -22,6 +22,10 @@ pub(super) const AGAIN: &str = Property::REPEATED;
 pub(super) const EVENTUALLY: &str = Property::EVENTUAL;
 pub(super) const FINALLY: &str = Property::FINAL;
 
+/// So many test cases in a row without an outage show that a command is served steadily.
+pub(super) const STEADY_CASES: usize = 12;
+const EXECUTIONS_FEW: u32 = 6;
+
 /// The executions of a command that runs during faults.
 #[derive(Debug, Default)]
 struct Tally {
@@ -33,6 +37,8 @@ struct Tally {
     last_tolerated: String,
     /// Whether none has passed since one failed or hung.
     is_failing: bool,
+    /// The test cases that ran since the last outage, if there was one.
+    cases_since_outage: Option<usize>,
     /// The time that those took which passed.
     time_of_passes: Duration,
     /// Executions that were killed, also by their timeout.
@@ -41,6 +47,7 @@ struct Tally {
     /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
     has_tested: bool,
     has_tried_in_vain: bool,
+    is_recovering: bool,
     /// Whether any of them had traffic during a fault, if that was seen.
     has_met_fault: Option<bool>,
     /// Whether one has failed before any fault.
@@ -83,6 +90,21 @@ impl Judge {
 
     pub fn has_hung(&self, name: &str) -> bool {
         self.tallies().get(name).is_some_and(|tally| tally.timed_out > 0)
+    }
+
+    /// Whether too little has passed since its last outage to show that those are over. A command that failed before any fault
+    /// may always have some. One that ran only a few times is a long suite, which sends many requests in one execution.
+    pub fn is_unsteady(&self, name: &str) -> bool {
+        self.tallies().get(name).is_some_and(|it| {
+            !it.has_failed_when_calm
+                && it.passed + it.tolerated > EXECUTIONS_FEW
+                && it.cases_since_outage.is_some_and(|cases| cases < STEADY_CASES)
+        })
+    }
+
+    /// Says that later executions only check the recovery, and so cannot make up for a run that tested nothing.
+    pub fn end_faults(&self) {
+        self.tallies().values_mut().for_each(|it| it.is_recovering = true);
     }
 
     pub fn kills(&self, name: &str) -> u32 {
@@ -147,9 +169,12 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.timed_out += u32::from(execution.ended == Ended::TimedOut);
-
+        tally.cases_since_outage = match execution.tells_of_outage() {
+            true => Some(0),
+            false => tally.cases_since_outage.map(|cases| cases + execution.cases.len()),
+        };
         tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
-        if !is_calm {
+        if !is_calm && !tally.is_recovering {
             // What a command had passed when it timed out may precede the faults.
             let follows_fault = |case: &Case| {
                 let seen = execution.timeline.as_ref().map(|it| it.exposure(case.span.as_ref()));

@@ -278,6 +278,27 @@ pub fn each_driver_must_work_again() {
         .assert(2, "some of its executions time out");
 }
 
+pub fn commands_must_be_served_steadily() {
+    const FAULT: &str = "schedule: {at: 200ms, fault: kill, for: 500ms}";
+    const CONNECT: &str = "bash -c ': < /dev/tcp/db/7001'";
+    let after_outage =
+        |then: &str| format!("{CONNECT} || {{ touch down; exit 1; }}; [ -e down ] || exit 0; {then}");
+    // Every other execution stands for a write, which fails this many times.
+    for (failures, code, says) in [(9999, 2, "in some executions: exit code 1"), (25, 0, "Valid")] {
+        let driver = after_outage(&format!(
+            "mkdir turn 2>/dev/null && exit; rmdir turn; echo >> failed; [ $(wc -l < failed) -gt {failures} ] || ! echo HTTP 503"
+        ));
+        let commands = [("t/serial_driver_a", &*driver), ("t/eventually_e", CONNECT)];
+        run_of(&templates("violations: [3]", &commands), "simulated", 1, FAULT).assert(code, says);
+    }
+    for (then, code, says) in [("sleep 999", 2, "`t/anytime_a`"), ("! echo nothing new", 0, "Valid")] {
+        let anytime = after_outage(then);
+        let commands =
+            [("t/singleton_driver_s", "true"), ("t/anytime_a", &anytime), ("t/eventually_e", CONNECT)];
+        run_of(&templates("violations: [3]", &commands), "simulated", 1, FAULT).assert(code, says);
+    }
+}
+
 pub fn repeated_drivers_keep_the_rules() {
     const FAULT: &str = "schedule: {at: 1s, fault: kill, for: 3s}";
     let driver = "bash -c ': < /dev/tcp/db/7001' || exit 1; mkdir alone || exit 3; sleep 0.3; rmdir alone";
@@ -294,6 +315,10 @@ pub fn repeated_drivers_keep_the_rules() {
     let file = dir.path().join("target.yaml");
     let text = std::fs::read_to_string(&file).expect("a file");
     let probed = "tests: {command: [sleep, infinity], healed: {command: [rm, -f, unindexed]}, ";
-    std::fs::write(file, text.replace("tests: {", probed)).expect("a file");
+    std::fs::write(&file, text.replace("tests: {", probed)).expect("a file");
     run_of(&dir, "simulated", 1, FAULT).assert(0, "Valid");
+    let stuck =
+        probed.replace("rm, -f, unindexed", "sh, -c, 'mkdir once && rm unindexed; test ! -e unindexed'");
+    std::fs::write(&file, text.replace("tests: {", &stuck)).expect("a file");
+    run_of(&dir, "simulated", 1, FAULT).assert(1, "the probes fail after the test's last writes");
 }

@@ -48,6 +48,7 @@ pub fn simulated() -> Vec<Test> {
         .nightly(),
         Test::new("each_driver_of_a_template_must_work_again", commands::each_driver_must_work_again)
             .nightly(),
+        Test::new("commands_must_be_served_steadily", commands::commands_must_be_served_steadily).nightly(),
         Test::new("repeated_drivers_keep_the_rules_of_templates", commands::repeated_drivers_keep_the_rules)
             .nightly(),
         Test::new("the_python_package_runs_and_checks", own::the_package_runs_and_checks),

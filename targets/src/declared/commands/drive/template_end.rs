@@ -24,8 +24,11 @@ impl Driver<'_> {
         drivers
     }
 
+    /// Whether a driver that has passed may no longer be served.
     pub(super) fn is_suspect(&self, driver: &TestCommand) -> bool {
-        self.judge.is_failing(&driver.name) || self.judge.has_hung(&driver.name)
+        let name = &driver.name;
+        self.judge.has_passed(name)
+            && (self.judge.is_failing(name) || self.judge.has_hung(name) || self.judge.is_unsteady(name))
     }
 
     /// The drivers that this one may need, as a consumer needs its producer.
@@ -77,6 +80,11 @@ impl Driver<'_> {
         self.judge.has_hung(&driver.name) && self.judge.is_failing(&driver.name)
     }
 
+    /// The suppliers without those that hang: another consumer would take what was meant for this one.
+    pub(super) fn working_suppliers(&self, driver: &TestCommand) -> Vec<&TestCommand> {
+        self.suppliers(driver).into_iter().filter(|it| !self.is_hanging(it)).collect()
+    }
+
     pub(super) async fn run_each(&self, drivers: &[&TestCommand]) -> Result<(), Error> {
         for driver in drivers {
             if let Some(execution) = self.alone(driver, None).await? {
@@ -88,9 +96,7 @@ impl Driver<'_> {
 
     async fn repeat_after_hang(&self, driver: &TestCommand, limit: Duration) -> Result<(), Error> {
         let begun = Instant::now();
-        let mut suppliers = self.suppliers(driver);
-        // Another consumer would take what was meant for this one.
-        suppliers.retain(|it| !self.is_hanging(it));
+        let suppliers = self.working_suppliers(driver);
         let (mut passes, before) = (0, self.judge.kills(&driver.name));
         while passes < PASSES_AFTER_A_HANG && (passes == 0 || begun.elapsed() < limit) {
             self.run_each(&suppliers).await?;
@@ -102,6 +108,8 @@ impl Driver<'_> {
         }
         if passes < PASSES_AFTER_A_HANG && self.judge.kills(&driver.name) > before {
             self.judge.doubt_driver(&driver.name, "some of its executions time out");
+        } else if self.judge.is_unsteady(&driver.name) {
+            self.until_steady(driver, limit).await?;
         }
         Ok(())
     }
@@ -109,19 +117,27 @@ impl Driver<'_> {
     /// Runs one final command only, because such a command may destroy what it checks.
     pub(super) async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
         let all = self.of(&[Kind::Eventually, Kind::Finally]);
-        let writes_again = self.proven_drivers().iter().any(|it| self.is_suspect(it));
+        let writes_again = all.is_empty() || self.commands.iter().any(|it| self.is_suspect(it));
         for driver in self.proven_drivers() {
             if self.judge.has_hung(&driver.name) {
                 self.repeat_after_hang(driver, limit).await?;
-            } else if all.is_empty() || self.is_suspect(driver) {
-                self.until_passed(AGAIN, driver, limit).await?;
+            } else if all.is_empty() || self.judge.is_failing(&driver.name) {
+                self.until_served(driver, limit).await?;
+            } else if self.judge.is_unsteady(&driver.name) {
+                self.until_steady(driver, limit).await?;
             }
+        }
+        // After its singleton an `anytime_` need not pass, but it must be served.
+        for anytime in self.of(&[Kind::Anytime]) {
+            if !self.of(&[Kind::Singleton]).is_empty() && self.is_suspect(anytime) {
+                self.until_steady(anytime, limit).await?;
+            }
+        }
+        if writes_again {
+            self.executor.on.await_healed(limit).await;
         }
         match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
             Some(command) => {
-                if writes_again {
-                    self.executor.on.await_healed(limit).await;
-                }
                 self.judge.expect(FINALLY, &command.name, NOT_RUN);
                 self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
                 self.once(command).await?;

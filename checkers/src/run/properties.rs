@@ -202,7 +202,13 @@ impl Check for Properties {
                 }
                 PropertyState::NotEvaluated => {
                     let why = seen.error.map(|error| format!(": {error}")).unwrap_or_default();
-                    let state = if is_command(kind) { "never passed" } else { "could not be evaluated" };
+                    let state = match kind {
+                        Property::FINAL if all.get(&("command", name)).is_some_and(|it| it.held) => {
+                            "gave no result"
+                        }
+                        _ if is_command(kind) => "never passed",
+                        _ => "could not be evaluated",
+                    };
                     let when = match kind {
                         Property::REPEATED => " after the faults",
                         Property::UNDER_FAULTS => " during the faults",

@@ -5,7 +5,7 @@
 
 use serde_json::{Map, Value as Json};
 use squall_facts::details::Circumstances;
-use squall_facts::notes::{Property, Recovered};
+use squall_facts::notes::{Property, Recovered, UNSTEADY};
 use squall_history::{History, Note, Outcome};
 
 use super::windows::{node_of, seconds};
@@ -33,6 +33,11 @@ impl Check for Recovery {
             // The check `properties` reports that command.
             (Some((true, _)), _) if has_stuck_command(history) => (Verdict::valid("recovery"), None, None),
             (Some((recovered, took)), _) => (judge(history, note, recovered), Some(recovered), took),
+            (None, _) if note.is_some_and(|note| is_only_a_warning(history, note)) => {
+                let mut verdict = Verdict::valid("recovery");
+                verdict.warnings.extend(note.map(|note| note.text.clone()));
+                (verdict, None, None)
+            }
             (None, _) if note.is_some() => {
                 (Verdict::unknown("recovery", note.map_or("", |note| &note.text)), None, None)
             }
@@ -61,6 +66,12 @@ impl Check for Recovery {
 /// Whether a test command that had passed does not pass after the faults.
 fn has_stuck_command(history: &History) -> bool {
     Property::all(history).any(|(_, it)| it.kind == Property::REPEATED && it.holds == Some(false))
+}
+
+/// Whether the system serves in part, in a run that would even accept one that does not serve at all.
+fn is_only_a_warning(history: &History, note: &Note) -> bool {
+    history.run.as_ref().is_some_and(|run| run.options["liveness"] == "warn")
+        && Recovered::read(&note.data).cause.is_some_and(|cause| cause.starts_with(UNSTEADY))
 }
 
 fn noted(note: &Note) -> Option<(bool, Option<f64>)> {

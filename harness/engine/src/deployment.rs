@@ -629,6 +629,10 @@ impl Deployment {
         self.active.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    pub(crate) fn has_active_fault(&self) -> bool {
+        !self.active.read().unwrap_or_else(PoisonError::into_inner).is_empty()
+    }
+
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
     #[doc(hidden)]
     pub fn announce_harm(&self) {

@@ -43,6 +43,8 @@ const GENTLE_WAIT_MAX: u64 = 2_000_000_000;
 /// After so many nanoseconds of a resumed load, half of its operations are drawn again, up to so often, until they have a
 /// function that has yet to succeed. A rare one would otherwise never be tried.
 const REDRAW_AFTER: u64 = 5_000_000_000;
+/// An operation on a connection that its peer has closed fails within this time.
+const RESET_WITHIN: Duration = Duration::from_millis(500);
 const REDRAWS_MAX: i64 = 200;
 
 /// The row of an operation that was not sent.
@@ -455,7 +457,10 @@ impl Task {
         self.announce(worker);
         let invoked = recorder.invoke(worker.id, worker.process, op, due);
         let began_calmly = self.observer.as_ref().is_some_and(|it| !it.was_harmed());
-        let deadline = tokio::time::Instant::now() + self.stage.op_timeout;
+        let is_quiet = || self.observer.as_ref().is_some_and(|it| !it.has_active_fault());
+        let (began_quietly, connects_anew) = (is_quiet(), worker.client.is_none());
+        let begun = tokio::time::Instant::now();
+        let deadline = begun + self.stage.op_timeout;
         if let Some(node) = op.node.filter(|node| *node != worker.at) {
             worker.at = node;
             worker.client = None;
@@ -491,6 +496,8 @@ impl Task {
                 node: worker.at,
                 is_calm: !deployment.was_harmed(),
                 began_calmly,
+                is_undisturbed: began_quietly
+                    && (begun.elapsed() > RESET_WITHIN || connects_anew && is_quiet()),
                 is_member: !deployment.roll.is_out(worker.at),
                 keeps_connection: worker.client.is_some(),
             };

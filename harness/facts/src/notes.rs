@@ -5,6 +5,9 @@ use squall_history::{History, Note};
 
 use crate::record::records;
 
+/// The start of the `cause` of a recovery that is undecided because the system serves only in part.
+pub const UNSTEADY: &str = "unsteady";
+
 /// Defines a record for each kind of note, and the enum of them all.
 macro_rules! notes {
     ($($(#[$about:meta])* $kind:literal => $name:ident $(<$life:lifetime>)? { $($fields:tt)* })*) => {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use squall_cluster::{Program, ProgramState};
-use squall_facts::notes::{Recovered, Unready};
+use squall_facts::notes::{Recovered, UNSTEADY};
 use tokio::task::JoinSet;
 
 use crate::deployment::Deployment;
@@ -106,32 +106,22 @@ pub(crate) async fn ask_all(
 
 impl Deployment {
     /// Gives the probes of a recovered cluster at most `limit` to pass again, because they may wait for later writes to spread.
-    /// If they do not, the cluster has not recovered after all.
+    /// If they do not, the recovery is undecided, because those writes may only have been too many.
     #[doc(hidden)]
     pub async fn await_healed(self: &Arc<Self>, limit: Duration) {
         let (begun, mut last) = (Instant::now(), vec![String::new(); self.nodes.len()]);
         let is_virtual = self.nodes.iter().any(|node| node.has_virtual_time());
         loop {
-            let waiting = ask_all(
-                self,
-                patience(Duration::from_secs(1), begun),
-                Question::Healed { tired: true },
-                &mut last,
-            )
-            .await;
+            let waiting = ask_all(self, limit, Question::Healed { tired: true }, &mut last).await;
             if waiting.is_empty() || self.stop.is_stopped() {
                 return;
             } else if begun.elapsed() >= limit {
-                let unready = Vec::from_iter(
-                    waiting.iter().map(|&it| Unready { node: self.name(it), said: &last[it] }),
-                );
                 let who =
-                    Vec::from_iter(unready.iter().map(|it| format!("{}: {}", it.node, it.said))).join("; ");
-                let failed =
-                    Recovered { recovered: Some(false), unready: Some(unready), ..Recovered::default() };
+                    Vec::from_iter(waiting.iter().map(|&it| format!("{}: {}", self.name(it), last[it])));
+                let why = format!("the probes fail after the test's last writes: {}", who.join("; "));
                 return self
                     .recorder
-                    .tell(failed.note(None, format!("the probes fail after the test's last writes: {who}")));
+                    .tell(Recovered { cause: Some(UNSTEADY), ..Recovered::default() }.note(None, why));
             }
             tokio::time::sleep(recovery_pause(is_virtual, begun.elapsed(), limit)).await;
         }

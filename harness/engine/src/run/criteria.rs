@@ -26,13 +26,15 @@ pub(crate) enum Criterion {
 }
 
 /// The circumstances of an operation.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Attempt {
     pub node: usize,
     /// Whether no fault has begun yet.
     pub is_calm: bool,
     /// Whether none had begun at its start.
     pub began_calmly: bool,
+    /// Whether no fault was active at its start, and it cannot just have met a connection that an earlier one had closed.
+    pub is_undisturbed: bool,
     /// Whether its node belongs to the cluster.
     pub is_member: bool,
     /// A client program's connection is dropped unless it has got a definite answer.
@@ -86,23 +88,23 @@ impl RecoveryCriteria {
 
     /// Takes note of an operation.
     pub fn observe(&self, op: &Operation, completion: &Completion, attempt: Attempt) {
-        let Attempt { node, is_calm, began_calmly, is_member, keeps_connection } = attempt;
+        let Attempt { node, is_calm, is_member, keeps_connection, .. } = attempt;
         let is_ok = matches!(completion.outcome, Outcome::Ok(_));
         let meta = completion.meta.as_deref();
         let was_sent = meta.is_none_or(|meta| meta.row.as_deref() != Some(crate::scheduler::NO_CONNECTION));
         let error = meta.and_then(|meta| meta.error.as_deref()).unwrap_or_default();
         // A read also fails if it gets no answer.
-        let is_refused = was_sent
-            && (completion.outcome == Outcome::Fail && !op.read_only
-                || op.on == OWN && !is_ok && names_a_refusal(error));
+        let is_refused = completion.outcome == Outcome::Fail && was_sent && !op.read_only;
+        // Words only keep a stall from being a violation. They meet no criterion.
+        let may_be_refused = was_sent && op.on == OWN && !is_ok && names_a_refusal(error);
         let state = &mut *self.state();
         let has_timed_out = meta.is_some_and(|meta| meta.row.as_deref() == Some("op-timeout"));
         let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
         if was_sent && is_member {
             let is_own_outage = op.on == OWN && op.read_only && is_declined && !keeps_connection;
             let is_silent =
-                (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !is_refused;
-            state.silences.add(&op.f, node, began_calmly, is_silent.then_some(error));
+                (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !may_be_refused;
+            state.silences.add(&op.f, attempt, is_silent.then_some(error));
         }
         let of_operation = match op.on {
             OWN => {
@@ -131,7 +133,8 @@ impl RecoveryCriteria {
             } else if let Some(misses) = state.open.get_mut(&criterion) {
                 misses.count += 1;
                 misses.declined += u32::from(is_declined);
-                let is_refused = is_refused || odds.is_some() && is_declined && keeps_connection;
+                let is_refused =
+                    is_refused || may_be_refused || odds.is_some() && is_declined && keeps_connection;
                 misses.refused += u32::from(is_refused);
                 misses.usual = if is_usual { misses.usual + 1 } else { 0 };
                 misses.is_recent = !(is_usual && odds.is_some_and(|it| it.is_exhausted(misses.usual)));
@@ -148,10 +151,11 @@ impl RecoveryCriteria {
         }
     }
 
-    /// The functions of a client program that have yet to succeed again.
+    /// The functions of a client program that have yet to succeed again, or to show that they do so steadily.
     pub fn open_functions(&self) -> Vec<Arc<str>> {
         let function = |it: &Criterion| if let Criterion::Answer(f) = it { Some(f.clone()) } else { None };
-        self.state().open.keys().filter_map(function).collect()
+        let state = self.state();
+        state.open.keys().filter_map(function).chain(state.silences.owed().cloned()).collect()
     }
 
     pub(super) fn with_silences<T>(&self, call: impl FnOnce(&mut Silences) -> T) -> T {
@@ -222,6 +226,7 @@ mod tests {
                 node: usize::from(word[1] - b'0'),
                 is_calm,
                 began_calmly: is_calm,
+                is_undisturbed: true,
                 is_member: true,
                 keeps_connection: word[2] == b'-',
             };

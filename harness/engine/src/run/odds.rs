@@ -40,13 +40,13 @@ fn words(error: &str) -> Vec<&str> {
     error.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty()).take(WORDS_MAX).collect()
 }
 
-/// Whether an error that a client library has raised is an answer: a status from 400 to 499, or a violated constraint.
+/// Whether an error that a client library has raised is an answer: an HTTP status that rejects the content of a request, or a violated constraint.
 pub(super) fn names_a_refusal(error: &str) -> bool {
     let error = error.to_lowercase();
     let has_any = |parts: &[&str]| parts.iter().any(|it| error.contains(it));
     let is_status = |pair: &[&str]| {
         ["http", "error", "status", "code"].iter().any(|it| pair[0].ends_with(it))
-            && matches!(pair[1].parse(), Ok(400..=407_u16 | 409..=498))
+            && matches!(pair[1].parse(), Ok(400_u16 | 402 | 404 | 409 | 410 | 412 | 422))
     };
     words(&error).windows(2).any(is_status)
         || has_any(&["integrityerror", "constraint", "duplicate key", "duplicate entry"])

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use squall_facts::notes::{Recovered, Unready};
+use squall_facts::notes::{Recovered, UNSTEADY, Unready};
 
 use super::{ActiveRun, FINAL_LIMIT_MIN};
 use crate::Error;
@@ -20,7 +20,7 @@ const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
 
 /// How long operations are started in the first round that looks for unanswered ones. Each later round has that much more.
-const ROUND_TIME: Duration = Duration::from_secs(3);
+const ROUND_TIME: Duration = Duration::from_secs(5);
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
@@ -70,7 +70,7 @@ impl ActiveRun<'_> {
             self.trouble()?;
             served = Some(Instant::now());
         }
-        let mut unsteady = None;
+        let mut unsteady = Vec::new();
         if served.is_some() && missed.is_empty() && never.is_empty() && load.only.is_none() {
             unsteady = self.wait_until_steady(load, &mut served).await?;
             self.trouble()?;
@@ -105,14 +105,14 @@ impl ActiveRun<'_> {
             self.note_each(NEVER_SERVED, &never, |what, misses| {
                 format!("the probes pass, but no {what} has ever succeeded ({})", attempts(misses, seconds))
             })
-        } else if let Some(Unsteady { silent, all, last }) = unsteady {
-            for (f, (node, error)) in last {
+        } else if !unsteady.is_empty() {
+            for Unsteady { f, silent, all, last: (node, error) } in unsteady {
                 let node = deployment.name(node);
                 let why = format!(
-                    "{silent} of {all} operations still get no answer {seconds:.0} s after healing, unlike before the faults; \
-                     the last `{f}`, on {node}: {error}"
+                    "{silent} of {all} operations `{f}` still get no answer {seconds:.0} s after healing, unlike before the faults; \
+                     the last, on {node}: {error}"
                 );
-                self.note_undecided(Some(&format!("unsteady/{f}")), why);
+                self.note_undecided(Some(&format!("{UNSTEADY}/{f}")), why);
             }
             Recovery::Partial
         } else {
@@ -138,16 +138,17 @@ impl ActiveRun<'_> {
         Ok(criteria.missed())
     }
 
-    /// Resumes the workload in rounds until one is answered steadily, and sets `served` to its start. Returns the last round
-    /// if that began after the limit and is still unsteady.
+    /// Resumes the workload in rounds until one is answered steadily, and sets `served` to its start. Returns what is still
+    /// unsteady in a round that began after the limit.
     async fn wait_until_steady(
         &self,
         load: &mut Load,
         served: &mut Option<Instant>,
-    ) -> Result<Option<Unsteady>, Error> {
+    ) -> Result<Vec<Unsteady>, Error> {
         let (deployment, limit) = (&self.deployment, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
-        if !deployment.criteria.with_silences(|it| it.is_recent()) {
-            return Ok(None);
+        let mut functions = deployment.criteria.with_silences(|it| it.in_doubt());
+        if functions.is_empty() {
+            return Ok(Vec::new());
         }
         deployment.set_awaited(Some("all operations to be answered again".into()));
         let (begun, mut round) = (Instant::now(), 0);
@@ -156,16 +157,17 @@ impl ActiveRun<'_> {
             // The third round is the first after a restart.
             let is_last = round > 2 && begun.elapsed() >= limit;
             *served = Some(Instant::now());
-            let over = deployment.criteria.with_silences(|it| it.begin_round(round));
+            let over = deployment.criteria.with_silences(|it| it.begin_round(round, &functions));
             load.resume_anew(ROUND_TIME * round, &over, self.spec.workers < self.client_nodes()).await?;
             let unsteady = deployment.criteria.with_silences(Silences::end_round);
-            if unsteady.is_none() || deployment.stop.is_stopped() || self.room.is_short() {
-                return Ok(None);
+            if unsteady.is_empty() || deployment.stop.is_stopped() || self.room.is_short() {
+                return Ok(Vec::new());
             } else if is_last {
                 return Ok(unsteady);
             } else if round == 2 {
                 self.restart_excused(&Vec::from_iter(0..deployment.nodes.len())).await;
             }
+            functions = unsteady.into_iter().map(|it| it.f).collect();
             // The first round may only have met stale connections.
             let pause = (limit / 4 * (round - 1)).min(limit.saturating_sub(begun.elapsed()));
             _ = tokio::time::timeout(pause, deployment.stop.stopped()).await;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::criteria::Attempt;
 use crate::stop::Stop;
 
-/// Each round has this many operations more than the one before, so that luck is ever less likely to pass it.
+/// Each round has this many operations of each function more than the one before, so that luck is ever less likely to pass it.
 const ROUND: u32 = 24;
 /// A working system leaves at most one of so many operations unanswered, as after a deadlock.
 const ONE_IN: u32 = 25;
@@ -33,62 +34,86 @@ impl Counts {
 }
 
 #[derive(Debug, Default)]
-struct Round {
-    length: u32,
-    over: Stop,
-    counts: Counts,
-    /// The node and the error of each function's last operation without an answer.
-    last: BTreeMap<Arc<str>, (usize, String)>,
+struct Function {
+    /// Its operations that began before the first fault, from its first answer on.
+    calm: Counts,
+    /// Whether one has got no answer although no fault explains that.
+    has_unexplained: bool,
+    /// The node and the error of the last one without an answer, and the answers since.
+    last: (usize, String),
+    answers_since: u32,
+    /// Its operations in the current round, if it is in doubt.
+    round: Option<Counts>,
 }
 
-/// A round in which too many operations got no answer.
+/// A function of which too many operations of a round got no answer.
 #[derive(Debug)]
 pub(crate) struct Unsteady {
+    pub f: Arc<str>,
     pub silent: u32,
     pub all: u32,
-    /// The node and the error of each function's last one.
-    pub last: BTreeMap<Arc<str>, (usize, String)>,
+    /// The node and the error of the last one.
+    pub last: (usize, String),
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Silences {
-    /// The operations of each function that began before the first fault. Only a function that was steady then must be so again.
-    calm: BTreeMap<Arc<str>, Counts>,
-    /// The answers since the last operation without one, if there was any.
-    answers_since: Option<u32>,
-    round: Option<Round>,
+    functions: BTreeMap<Arc<str>, Function>,
+    round_length: u32,
+    round_over: Stop,
 }
 
 impl Silences {
     /// Takes note of an operation. `silence` is its error if it got no answer.
-    pub fn add(&mut self, f: &Arc<str>, node: usize, began_calmly: bool, silence: Option<&str>) {
-        if began_calmly {
-            self.calm.entry(f.clone()).or_default().add(node, silence.is_some());
-        } else if self.calm.get(f).is_some_and(Counts::is_steady) {
-            self.answers_since = silence.map_or(self.answers_since.map(|it| it + 1), |_| Some(0));
-            let Some(round) = &mut self.round else { return };
-            round.counts.add(node, silence.is_some());
-            round.last.extend(silence.map(|error| (f.clone(), (node, error.to_owned()))));
-            if round.counts.total().1 >= round.length {
-                round.over.stop("the round is complete");
+    pub fn add(&mut self, f: &Arc<str>, attempt: Attempt, silence: Option<&str>) {
+        let function = self.functions.entry(f.clone()).or_default();
+        if attempt.began_calmly {
+            if silence.is_none() || function.calm.total().1 > 0 {
+                function.calm.add(attempt.node, silence.is_some());
+            }
+            return;
+        }
+        function.answers_since += 1;
+        if let Some(error) = silence {
+            (function.last, function.answers_since) = ((attempt.node, error.to_owned()), 0);
+            function.has_unexplained |= attempt.is_undisturbed;
+        }
+        if let Some(round) = &mut function.round {
+            round.add(attempt.node, silence.is_some());
+            if self.owed().next().is_none() {
+                self.round_over.stop("the round is complete");
             }
         }
     }
 
-    /// Whether too few answers have followed the last operation without one.
-    pub fn is_recent(&self) -> bool {
-        self.answers_since.is_some_and(|answers| answers < ROUND)
+    /// The functions of which the current round needs more operations.
+    pub fn owed(&self) -> impl Iterator<Item = &Arc<str>> {
+        let is_short = |round: &Counts| round.total().1 < self.round_length;
+        self.functions.iter().filter(move |(_, it)| it.round.as_ref().is_some_and(is_short)).map(|(f, _)| f)
     }
 
-    /// Begins the round with this number, from 1. The flag is raised when it has enough operations.
-    pub fn begin_round(&mut self, number: u32) -> Stop {
-        self.round.insert(Round { length: number * ROUND, ..Round::default() }).over.clone()
+    /// The functions that were steady before the faults, and may not be so now. Others get no rounds, because further writes
+    /// can cover up a loss that the final reads would find.
+    pub fn in_doubt(&self) -> Vec<Arc<str>> {
+        let is_in_doubt = |it: &Function| {
+            it.has_unexplained && it.answers_since < ROUND && it.calm.total().1 > 0 && it.calm.is_steady()
+        };
+        self.functions.iter().filter(|(_, it)| is_in_doubt(it)).map(|(f, _)| f.clone()).collect()
     }
 
-    pub fn end_round(&mut self) -> Option<Unsteady> {
-        let Round { counts, last, .. } = self.round.take()?;
-        let (silent, all) = counts.total();
-        (!counts.is_steady()).then_some(Unsteady { silent, all, last })
+    /// Begins the round with this number, from 1. The flag is raised when it has enough operations of these functions.
+    pub fn begin_round(&mut self, number: u32, functions: &[Arc<str>]) -> Stop {
+        self.functions.iter_mut().for_each(|(f, it)| it.round = functions.contains(f).then(Counts::default));
+        (self.round_length, self.round_over) = (number * ROUND, Stop::default());
+        self.round_over.clone()
+    }
+
+    pub fn end_round(&mut self) -> Vec<Unsteady> {
+        let unsteady = |(f, it): (&Arc<str>, &mut Function)| {
+            let (silent, all) = it.round.take().filter(|round| !round.is_steady())?.total();
+            Some(Unsteady { f: f.clone(), silent, all, last: it.last.clone() })
+        };
+        self.functions.iter_mut().filter_map(unsteady).collect()
     }
 }
 
@@ -97,25 +122,43 @@ mod tests {
     use super::*;
 
     /// Each row has a node, its answered operations, and then its unanswered ones.
-    fn is_steady(calm: &[[usize; 3]], round: &[[usize; 3]]) -> bool {
-        let mut silences = Silences::default();
-        silences.begin_round(1);
-        for (rows, is_calm) in [(calm, true), (round, false)] {
-            for &[node, answered, silent] in rows {
-                for index in 0..answered + silent {
-                    silences.add(&"f".into(), node, is_calm, (index >= answered).then_some("timed out"));
-                }
+    fn play(silences: &mut Silences, f: &str, rows: &[[usize; 3]], attempt: Attempt) {
+        for &[node, answered, silent] in rows {
+            for index in 0..answered + silent {
+                silences.add(
+                    &f.into(),
+                    Attempt { node, ..attempt },
+                    (index >= answered).then_some("timed out"),
+                );
             }
         }
-        silences.end_round().is_none()
     }
 
     #[test]
-    fn what_was_answered_steadily_must_be_so_again() {
-        let calm = [[0, 50, 0], [1, 50, 1]];
-        assert!(is_steady(&calm, &[[0, 48, 1], [1, 48, 2]]), "a few deadlocks");
-        assert!(!is_steady(&calm, &[[0, 45, 5], [1, 45, 5]]), "one key of ten hangs");
-        assert!(!is_steady(&calm, &[[0, 96, 0], [1, 2, 2]]), "one node hangs");
-        assert!(is_steady(&[[0, 96, 0], [1, 0, 1]], &[[0, 0, 9], [1, 96, 0]]), "a standby never answers");
+    fn a_round_tolerates_few_unanswered_operations_of_a_function() {
+        let is_steady = |rows: &[[usize; 3]]| {
+            let mut silences = Silences::default();
+            play(&mut silences, "write", &[[0, 0, 1]], Attempt::default());
+            silences.begin_round(1, &["write".into()]);
+            play(&mut silences, "read", &[[0, 999, 0]], Attempt::default());
+            play(&mut silences, "write", rows, Attempt::default());
+            silences.end_round().is_empty()
+        };
+        assert!(is_steady(&[[0, 48, 1], [1, 48, 2]]), "a few deadlocks");
+        assert!(!is_steady(&[[0, 45, 5], [1, 45, 5]]), "one key of ten hangs");
+        assert!(!is_steady(&[[0, 96, 0], [1, 2, 2]]), "one node hangs");
+    }
+
+    #[test]
+    fn only_a_change_that_no_fault_explains_is_in_doubt() {
+        let is_in_doubt = |calm: &[[usize; 3]], is_undisturbed: bool| {
+            let mut silences = Silences::default();
+            play(&mut silences, "write", calm, Attempt { began_calmly: true, ..Attempt::default() });
+            play(&mut silences, "write", &[[0, 5, 1]], Attempt { is_undisturbed, ..Attempt::default() });
+            !silences.in_doubt().is_empty()
+        };
+        assert!(is_in_doubt(&[[0, 0, 20], [0, 50, 0]], true), "errors of the start");
+        assert!(!is_in_doubt(&[[0, 50, 0]], false));
+        assert!(!is_in_doubt(&[[0, 96, 0], [1, 0, 1]], true), "a standby never answers");
     }
 }

@@ -421,7 +421,7 @@ impl<'a> Driver<'a> {
     async fn conclude_listed(&self, limit: Duration) -> Result<(), Error> {
         let mut has_written = false;
         for command in &self.commands {
-            if command.kind == Kind::Finally && std::mem::take(&mut has_written) {
+            if matches!(command.kind, Kind::Eventually | Kind::Finally) && std::mem::take(&mut has_written) {
                 self.executor.on.await_healed(limit).await;
             }
             match command.kind {

@@ -114,13 +114,6 @@ impl Execution {
             && self.failures().iter().all(|it| Sign::of(it) != Sign::Outage)
     }
 
-    /// Whether it has failed for lack of an answer, whatever its exit code is declared to mean.
-    pub fn tells_of_outage(&self) -> bool {
-        matches!(self.ended, Ended::Failed(_))
-            && matches!(self.cause(), Some(Cause::Outage | Cause::Excused))
-            && !self.may_be_refused()
-    }
-
     fn has_outage(&self) -> bool {
         self.cases.iter().any(|it| it.state.cause() == Some(Cause::Outage))
     }

@@ -39,6 +39,8 @@ struct Tally {
     is_failing: bool,
     /// The test cases that ran since the last outage, if there was one.
     cases_since_outage: Option<usize>,
+    /// Whether one has had an outage on whole connections between faults, right after a pass.
+    has_unexplained_outage: bool,
     /// The time that those took which passed.
     time_of_passes: Duration,
     /// Executions that were killed, also by their timeout.
@@ -53,6 +55,13 @@ struct Tally {
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
     failures: Seen,
+}
+
+impl Tally {
+    /// After an unexplained outage, other cases say nothing about the one that had it.
+    fn cases_of(&self, execution: &Execution) -> usize {
+        if self.has_unexplained_outage { 1 } else { execution.cases.len().max(1) }
+    }
 }
 
 pub(super) struct Judge {
@@ -90,6 +99,24 @@ impl Judge {
 
     pub fn has_hung(&self, name: &str) -> bool {
         self.tallies().get(name).is_some_and(|tally| tally.timed_out > 0)
+    }
+
+    /// Whether an execution may have lacked an answer. A template's driver may also fail for lack of work, so it must name an
+    /// outage or a server's error.
+    pub fn is_unserved(&self, execution: &Execution) -> bool {
+        let names_500 = || execution.output.split(|c: char| !c.is_alphanumeric()).any(|word| word == "500");
+        match (execution.ended, execution.cause()) {
+            (Ended::TimedOut, _) | (Ended::Failed(_), Some(Cause::Outage)) => true,
+            (Ended::Failed(_), Some(Cause::Excused)) => {
+                self.is_workload || !execution.may_be_refused() || names_500()
+            }
+            _ => false,
+        }
+    }
+
+    /// How much an execution counts towards [`STEADY_CASES`].
+    pub fn cases_of(&self, name: &str, execution: &Execution) -> usize {
+        self.tallies().get(name).map_or(1, |it| it.cases_of(execution))
     }
 
     /// Whether too little has passed since its last outage to show that those are over. A command that failed before any fault
@@ -169,10 +196,14 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.timed_out += u32::from(execution.ended == Ended::TimedOut);
-        tally.cases_since_outage = match execution.tells_of_outage() {
-            true => Some(0),
-            false => tally.cases_since_outage.map(|cases| cases + execution.cases.len()),
-        };
+        if self.is_unserved(execution) {
+            tally.cases_since_outage = Some(0);
+            tally.has_unexplained_outage |= !tally.is_failing
+                && execution.timeline.as_ref().is_some_and(|it| !it.has_met_fault && !execution.is_broken());
+        } else {
+            tally.cases_since_outage =
+                tally.cases_since_outage.map(|cases| cases + tally.cases_of(execution));
+        }
         tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
         if !is_calm && !tally.is_recovering {
             // What a command had passed when it timed out may precede the faults.

@@ -320,5 +320,6 @@ pub fn repeated_drivers_keep_the_rules() {
     let stuck =
         probed.replace("rm, -f, unindexed", "sh, -c, 'mkdir once && rm unindexed; test ! -e unindexed'");
     std::fs::write(&file, text.replace("tests: {", &stuck)).expect("a file");
-    run_of(&dir, "simulated", 1, FAULT).assert(1, "the probes fail after the test's last writes");
+    run_of(&dir, "simulated", 1, FAULT).assert(2, "the probes fail after the test's last writes");
+    run_of(&dir, "simulated", 1, &format!("{FAULT}\nliveness: warn")).assert(0, "the probes fail after");
 }

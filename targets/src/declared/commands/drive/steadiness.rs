@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use squall_engine::Error;
 
 use super::Driver;
-use crate::declared::commands::execute::{Ended, Execution};
+use crate::declared::commands::execute::Execution;
 use crate::declared::commands::judge::{AGAIN, STEADY_CASES};
-use crate::declared::commands::plan::TestCommand;
+use crate::declared::commands::plan::{Kind, TestCommand};
 
 /// The limit of the recovery has room for this many pauses between rounds.
 const PAUSES_IN_LIMIT: u32 = 3;
@@ -51,9 +51,14 @@ impl Driver<'_> {
         for node in self.executor.distinct_nodes(command).into_iter().cycle() {
             self.run_each(&self.working_suppliers(command)).await?;
             let Some(execution) = self.beside_suppliers(command, Some(node)).await? else { return Ok(None) };
-            self.judge_driver(command, &execution);
-            cases = cases.saturating_sub(execution.cases.len().max(1));
-            if execution.ended == Ended::TimedOut || execution.tells_of_outage() {
+            if self.of(&[Kind::Singleton]).is_empty() {
+                self.judge_driver(command, &execution);
+            } else {
+                // The singleton may have removed what this command checks, so its failure is no violation.
+                self.judge.count_kill(&command.name, &execution);
+            }
+            cases = cases.saturating_sub(self.judge.cases_of(&command.name, &execution));
+            if self.judge.is_unserved(&execution) {
                 outage = Some(execution);
             }
             if cases == 0 || begun.elapsed() >= limit {

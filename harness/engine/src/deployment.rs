@@ -87,6 +87,8 @@ pub struct Deployment {
     // Single programs that faults keep down: the fault's id, the node and the program.
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
+    /// When a fault last began or ended.
+    fault_changed: RwLock<Option<std::time::Instant>>,
     /// Set when the first fault begins.
     pub(crate) traffic_before_harm: std::sync::OnceLock<crate::watch::traffic::Traffic>,
     /// Set when an experiment leaves a fault out.
@@ -167,6 +169,7 @@ impl Deployment {
             taps: Default::default(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
+            fault_changed: RwLock::default(),
             traffic_before_harm: Default::default(),
             spared: Default::default(),
             used_slots: Default::default(),
@@ -629,8 +632,11 @@ impl Deployment {
         self.active.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    pub(crate) fn has_active_fault(&self) -> bool {
-        !self.active.read().unwrap_or_else(PoisonError::into_inner).is_empty()
+    /// When the last fault ended. `None` before the first fault, and while one is active.
+    #[doc(hidden)]
+    pub fn quiet_since(&self) -> Option<std::time::Instant> {
+        let changed = *self.fault_changed.read().unwrap_or_else(PoisonError::into_inner);
+        changed.filter(|_| self.active.read().unwrap_or_else(PoisonError::into_inner).is_empty())
     }
 
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
@@ -657,6 +663,7 @@ impl Deployment {
         if description.is_some() {
             self.announce_harm();
         }
+        *self.fault_changed.write().unwrap_or_else(PoisonError::into_inner) = Some(std::time::Instant::now());
         let mut active = self.active.write().unwrap_or_else(PoisonError::into_inner);
         match description {
             Some(description) => active.insert(id, description),

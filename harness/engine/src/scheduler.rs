@@ -457,8 +457,8 @@ impl Task {
         self.announce(worker);
         let invoked = recorder.invoke(worker.id, worker.process, op, due);
         let began_calmly = self.observer.as_ref().is_some_and(|it| !it.was_harmed());
-        let is_quiet = || self.observer.as_ref().is_some_and(|it| !it.has_active_fault());
-        let (began_quietly, connects_anew) = (is_quiet(), worker.client.is_none());
+        let quiet_since = self.observer.as_ref().and_then(|it| it.quiet_since());
+        let had_connection = worker.client.is_some();
         let begun = tokio::time::Instant::now();
         let deadline = begun + self.stage.op_timeout;
         if let Some(node) = op.node.filter(|node| *node != worker.at) {
@@ -496,8 +496,8 @@ impl Task {
                 node: worker.at,
                 is_calm: !deployment.was_harmed(),
                 began_calmly,
-                is_undisturbed: began_quietly
-                    && (begun.elapsed() > RESET_WITHIN || connects_anew && is_quiet()),
+                quiet_since: quiet_since.filter(|_| deployment.quiet_since() == quiet_since),
+                may_be_stale: had_connection && begun.elapsed() < RESET_WITHIN,
                 is_member: !deployment.roll.is_out(worker.at),
                 keeps_connection: worker.client.is_some(),
             };

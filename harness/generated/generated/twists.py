@@ -195,8 +195,14 @@ TWISTS: dict[str, Twist] = {
         {"bug": "read-only", "in": "db"},
         weight=1,
     ),
+    # A partial stall shows only between faults, and a single run may have too little such time.
     "read-only-beside-reads": Twist(
-        {**CHECKED, "way": "commands", "report": "plain tap junit words"},
+        {
+            **CHECKED,
+            "trial": "hunt",
+            "way": "commands",
+            "report": "plain tap junit words",
+        },
         {"bug": "read-only", "in": "db", "one-in": "1", "mixed": "yes"},
         needs="kill",
         weight=1,
@@ -207,7 +213,7 @@ TWISTS: dict[str, Twist] = {
         needs="kill",
     ),
     "some-writes-hang": Twist(
-        {**KEPT, "way": "client own", "model": "no"},
+        {**KEPT, "trial": "hunt", "way": "client own", "model": "no"},
         {"bug": "locked", "in": "db", "when": "restarted", "some": "yes"},
         needs="kill",
     ),

@@ -48,7 +48,8 @@ impl Backlog {
 }
 
 /// Why a final check has no result. It would take work that is still waiting for lost.
-pub(super) const TOO_EARLY: &str = "it was not run, because an `eventually` before it is undecided";
+pub(super) const TOO_EARLY: &str =
+    "it was not run, because a probe or an `eventually` before it is undecided";
 
 /// Why a check with this last report has no verdict.
 pub(super) fn still_draining(report: &str, waited: Duration) -> String {

@@ -11,8 +11,7 @@ use crate::support::squall;
 const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
     campaign-repeat=no report=plain,tap,junit,code";
 /// The seeds and the choices of each test in the gate.
-const GATE: [(&str, &str, &str); 8] = [
-    ("partial_hangs", "1-2", "twist=some-writes-hang members=none apps=0"),
+const GATE: [(&str, &str, &str); 7] = [
     (
         "services",
         "1-3",
@@ -34,8 +33,13 @@ const GATE: [(&str, &str, &str); 8] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 63] = [
-    ("failed_writes_beside_reads", "1-6", "twist=read-only-beside-reads members=none apps=0"),
+const NIGHTLY: [(&str, &str, &str); 64] = [
+    ("partial_hangs", "1-4", "twist=some-writes-hang trial=hunt members=none apps=0 shrinks=no"),
+    (
+        "failed_writes_beside_reads",
+        "1-4",
+        "twist=read-only-beside-reads trial=hunt members=none apps=0 shrinks=no",
+    ),
     ("rare_hangs", "1-6", "twist=rare-writes-hang package=python members=none apps=0"),
     (
         "hung_drivers",

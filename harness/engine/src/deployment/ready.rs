@@ -106,22 +106,22 @@ pub(crate) async fn ask_all(
 
 impl Deployment {
     /// Gives the probes of a recovered cluster at most `limit` to pass again, because they may wait for later writes to spread.
-    /// If they do not, the recovery is undecided, because those writes may only have been too many.
+    /// Returns whether they do. Otherwise the recovery is undecided, because those writes may only have been too many.
     #[doc(hidden)]
-    pub async fn await_healed(self: &Arc<Self>, limit: Duration) {
+    pub async fn await_healed(self: &Arc<Self>, limit: Duration) -> bool {
         let (begun, mut last) = (Instant::now(), vec![String::new(); self.nodes.len()]);
         let is_virtual = self.nodes.iter().any(|node| node.has_virtual_time());
         loop {
             let waiting = ask_all(self, limit, Question::Healed { tired: true }, &mut last).await;
             if waiting.is_empty() || self.stop.is_stopped() {
-                return;
+                return true;
             } else if begun.elapsed() >= limit {
                 let who =
                     Vec::from_iter(waiting.iter().map(|&it| format!("{}: {}", self.name(it), last[it])));
                 let why = format!("the probes fail after the test's last writes: {}", who.join("; "));
-                return self
-                    .recorder
+                self.recorder
                     .tell(Recovered { cause: Some(UNSTEADY), ..Recovered::default() }.note(None, why));
+                return false;
             }
             tokio::time::sleep(recovery_pause(is_virtual, begun.elapsed(), limit)).await;
         }

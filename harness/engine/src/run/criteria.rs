@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 use super::odds::{Odds, names_a_refusal};
 use super::silences::Silences;
@@ -33,8 +34,10 @@ pub(crate) struct Attempt {
     pub is_calm: bool,
     /// Whether none had begun at its start.
     pub began_calmly: bool,
-    /// Whether no fault was active at its start, and it cannot just have met a connection that an earlier one had closed.
-    pub is_undisturbed: bool,
+    /// When the last fault ended, if none was active during the operation.
+    pub quiet_since: Option<Instant>,
+    /// Whether it may just have met a connection that a fault had closed.
+    pub may_be_stale: bool,
     /// Whether its node belongs to the cluster.
     pub is_member: bool,
     /// A client program's connection is dropped unless it has got a definite answer.
@@ -226,7 +229,8 @@ mod tests {
                 node: usize::from(word[1] - b'0'),
                 is_calm,
                 began_calmly: is_calm,
-                is_undisturbed: true,
+                quiet_since: None,
+                may_be_stale: false,
                 is_member: true,
                 keeps_connection: word[2] == b'-',
             };

@@ -20,7 +20,7 @@ const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
 
 /// How long operations are started in the first round that looks for unanswered ones. Each later round has that much more.
-const ROUND_TIME: Duration = Duration::from_secs(5);
+const ROUND_TIME: Duration = Duration::from_secs(8);
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
@@ -206,6 +206,10 @@ impl ActiveRun<'_> {
                 ),
                 _ if has_functions => continue,
                 Criterion::Write => self.note_undecided(Some(cause), why("write", misses)),
+                Criterion::Node(node) if missed[0].0 != Criterion::Succeed => {
+                    let what = format!("operation on {}", self.deployment.name(*node));
+                    self.note_undecided(Some(cause), why(&what, misses))
+                }
                 Criterion::Succeed | Criterion::Node(_) => {
                     self.note_undecided(Some(cause), why("operation", misses))
                 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use super::criteria::Attempt;
 use crate::stop::Stop;
@@ -12,6 +13,8 @@ const ROUND: u32 = 24;
 const ONE_IN: u32 = 25;
 /// The same for each node, because the clients of a node that hangs send few operations.
 const ONE_IN_ON_A_NODE: u32 = 5;
+/// For so long after a fault, one node may still be starting while others answer.
+const WARMING: Duration = Duration::from_secs(5);
 
 /// For each node, its unanswered operations and all of them.
 #[derive(Debug, Default)]
@@ -37,13 +40,24 @@ impl Counts {
 struct Function {
     /// Its operations that began before the first fault, from its first answer on.
     calm: Counts,
-    /// Whether one has got no answer although no fault explains that.
-    has_unexplained: bool,
+    /// For each node, the start of the last time between faults in which it has answered.
+    answered_in: BTreeMap<usize, Instant>,
+    /// Whether one has got no answer although the system was back from its last fault, and few were answered since.
+    has_relapsed: bool,
     /// The node and the error of the last one without an answer, and the answers since.
     last: (usize, String),
     answers_since: u32,
     /// Its operations in the current round, if it is in doubt.
     round: Option<Counts>,
+}
+
+impl Function {
+    /// Whether the attempt's node should have got over the last fault.
+    fn is_back(&self, attempt: Attempt) -> bool {
+        self.answered_in.iter().any(|(node, since)| {
+            attempt.quiet_since == Some(*since) && (*node == attempt.node || since.elapsed() > WARMING)
+        })
+    }
 }
 
 /// A function of which too many operations of a round got no answer.
@@ -76,7 +90,10 @@ impl Silences {
         function.answers_since += 1;
         if let Some(error) = silence {
             (function.last, function.answers_since) = ((attempt.node, error.to_owned()), 0);
-            function.has_unexplained |= attempt.is_undisturbed;
+            function.has_relapsed |= !attempt.may_be_stale && function.is_back(attempt);
+        } else {
+            function.answered_in.extend(attempt.quiet_since.map(|since| (attempt.node, since)));
+            function.has_relapsed &= function.answers_since < ROUND;
         }
         if let Some(round) = &mut function.round {
             round.add(attempt.node, silence.is_some());
@@ -95,9 +112,7 @@ impl Silences {
     /// The functions that were steady before the faults, and may not be so now. Others get no rounds, because further writes
     /// can cover up a loss that the final reads would find.
     pub fn in_doubt(&self) -> Vec<Arc<str>> {
-        let is_in_doubt = |it: &Function| {
-            it.has_unexplained && it.answers_since < ROUND && it.calm.total().1 > 0 && it.calm.is_steady()
-        };
+        let is_in_doubt = |it: &Function| it.has_relapsed && it.calm.total().1 > 0 && it.calm.is_steady();
         self.functions.iter().filter(|(_, it)| is_in_doubt(it)).map(|(f, _)| f.clone()).collect()
     }
 
@@ -150,15 +165,18 @@ mod tests {
     }
 
     #[test]
-    fn only_a_change_that_no_fault_explains_is_in_doubt() {
-        let is_in_doubt = |calm: &[[usize; 3]], is_undisturbed: bool| {
+    fn only_a_relapse_is_in_doubt() {
+        let is_in_doubt = |calm: &[[usize; 3]], later: &[[usize; 3]], quiet_since: Option<Instant>| {
             let mut silences = Silences::default();
             play(&mut silences, "write", calm, Attempt { began_calmly: true, ..Attempt::default() });
-            play(&mut silences, "write", &[[0, 5, 1]], Attempt { is_undisturbed, ..Attempt::default() });
+            play(&mut silences, "write", later, Attempt { quiet_since, ..Attempt::default() });
             !silences.in_doubt().is_empty()
         };
-        assert!(is_in_doubt(&[[0, 0, 20], [0, 50, 0]], true), "errors of the start");
-        assert!(!is_in_doubt(&[[0, 50, 0]], false));
-        assert!(!is_in_doubt(&[[0, 96, 0], [1, 0, 1]], true), "a standby never answers");
+        let (calm, quiet) = ([[0, 0, 20], [0, 50, 0]], Some(Instant::now()));
+        assert!(is_in_doubt(&calm, &[[0, 5, 1]], quiet));
+        assert!(!is_in_doubt(&calm, &[[0, 5, 1]], None), "a fault is active");
+        assert!(!is_in_doubt(&calm, &[[0, 0, 30], [0, 1, 0]], quiet), "it was still starting");
+        assert!(!is_in_doubt(&calm, &[[0, 5, 1], [0, 30, 0]], quiet), "that is over");
+        assert!(!is_in_doubt(&[[0, 96, 0], [1, 0, 1]], &[[0, 5, 1]], quiet), "a standby never answers");
     }
 }

@@ -51,6 +51,7 @@ pub(super) struct Driver<'a> {
     /// How each workload command has run before the faults.
     paces: BTreeMap<String, Pace>,
     doubts: Doubts,
+    relapses: steadiness::Relapses,
 }
 
 impl<'a> Driver<'a> {
@@ -89,6 +90,7 @@ impl<'a> Driver<'a> {
             is_draining: AtomicBool::new(false),
             paces: BTreeMap::new(),
             doubts: Doubts::default(),
+            relapses: Default::default(),
         };
         if test.has_templates() {
             driver.begin_template().await?
@@ -223,7 +225,7 @@ impl<'a> Driver<'a> {
                 .of(&[Kind::Eventually, Kind::Finally])
                 .first()
                 .is_some_and(|last| last.kind == Kind::Eventually);
-        let begun = Instant::now();
+        let (begun, quiet_since) = (Instant::now(), self.executor.on.quiet_since());
         let cancel = async {
             over.stopped().await;
             // A command that has yet to pass may finish, so that the run can have a verdict.
@@ -241,6 +243,10 @@ impl<'a> Driver<'a> {
             self.executor.execute(slot, command, None, over, cancel, &mut disturbance).await?
         {
             self.judge_driver(command, &execution);
+            // A timeout outlasts the faults that begin meanwhile.
+            let is_quiet =
+                execution.ended == Ended::TimedOut || self.executor.on.quiet_since() == quiet_since;
+            self.relapses.add(&command.name, &execution, quiet_since.filter(|_| is_quiet));
             if execution.ended == Ended::Passed {
                 self.judge.add_time_of_pass(&command.name, begun.elapsed());
             }
@@ -400,6 +406,11 @@ impl<'a> Driver<'a> {
         }
     }
 
+    /// A final command would convict a system whose probes still wait for the last writes.
+    async fn await_healed(&self, limit: Duration) {
+        self.is_draining.fetch_or(!self.executor.on.await_healed(limit).await, Ordering::Relaxed);
+    }
+
     async fn once(&self, command: &TestCommand) -> Result<(), Error> {
         if self.is_draining.load(Ordering::Relaxed) {
             self.judge.expect(FINALLY, &command.name, TOO_EARLY);
@@ -422,7 +433,7 @@ impl<'a> Driver<'a> {
         let mut has_written = false;
         for command in &self.commands {
             if matches!(command.kind, Kind::Eventually | Kind::Finally) && std::mem::take(&mut has_written) {
-                self.executor.on.await_healed(limit).await;
+                self.await_healed(limit).await;
             }
             match command.kind {
                 Kind::Eventually => _ = self.until_passed(EVENTUALLY, command, limit).await?,
@@ -434,7 +445,7 @@ impl<'a> Driver<'a> {
             }
         }
         if has_written {
-            self.executor.on.await_healed(limit).await;
+            self.await_healed(limit).await;
         }
         Ok(())
     }

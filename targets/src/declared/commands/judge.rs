@@ -22,10 +22,6 @@ pub(super) const AGAIN: &str = Property::REPEATED;
 pub(super) const EVENTUALLY: &str = Property::EVENTUAL;
 pub(super) const FINALLY: &str = Property::FINAL;
 
-/// So many test cases in a row without an outage show that a command is served steadily.
-pub(super) const STEADY_CASES: usize = 12;
-const EXECUTIONS_FEW: u32 = 6;
-
 /// The executions of a command that runs during faults.
 #[derive(Debug, Default)]
 struct Tally {
@@ -37,10 +33,6 @@ struct Tally {
     last_tolerated: String,
     /// Whether none has passed since one failed or hung.
     is_failing: bool,
-    /// The test cases that ran since the last outage, if there was one.
-    cases_since_outage: Option<usize>,
-    /// Whether one has had an outage on whole connections between faults, right after a pass.
-    has_unexplained_outage: bool,
     /// The time that those took which passed.
     time_of_passes: Duration,
     /// Executions that were killed, also by their timeout.
@@ -49,19 +41,11 @@ struct Tally {
     /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
     has_tested: bool,
     has_tried_in_vain: bool,
-    is_recovering: bool,
     /// Whether any of them had traffic during a fault, if that was seen.
     has_met_fault: Option<bool>,
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
     failures: Seen,
-}
-
-impl Tally {
-    /// After an unexplained outage, other cases say nothing about the one that had it.
-    fn cases_of(&self, execution: &Execution) -> usize {
-        if self.has_unexplained_outage { 1 } else { execution.cases.len().max(1) }
-    }
 }
 
 pub(super) struct Judge {
@@ -101,37 +85,8 @@ impl Judge {
         self.tallies().get(name).is_some_and(|tally| tally.timed_out > 0)
     }
 
-    /// Whether an execution may have lacked an answer. A template's driver may also fail for lack of work, so it must name an
-    /// outage or a server's error.
-    pub fn is_unserved(&self, execution: &Execution) -> bool {
-        let names_500 = || execution.output.split(|c: char| !c.is_alphanumeric()).any(|word| word == "500");
-        match (execution.ended, execution.cause()) {
-            (Ended::TimedOut, _) | (Ended::Failed(_), Some(Cause::Outage)) => true,
-            (Ended::Failed(_), Some(Cause::Excused)) => {
-                self.is_workload || !execution.may_be_refused() || names_500()
-            }
-            _ => false,
-        }
-    }
-
-    /// How much an execution counts towards [`STEADY_CASES`].
-    pub fn cases_of(&self, name: &str, execution: &Execution) -> usize {
-        self.tallies().get(name).map_or(1, |it| it.cases_of(execution))
-    }
-
-    /// Whether too little has passed since its last outage to show that those are over. A command that failed before any fault
-    /// may always have some. One that ran only a few times is a long suite, which sends many requests in one execution.
-    pub fn is_unsteady(&self, name: &str) -> bool {
-        self.tallies().get(name).is_some_and(|it| {
-            !it.has_failed_when_calm
-                && it.passed + it.tolerated > EXECUTIONS_FEW
-                && it.cases_since_outage.is_some_and(|cases| cases < STEADY_CASES)
-        })
-    }
-
-    /// Says that later executions only check the recovery, and so cannot make up for a run that tested nothing.
-    pub fn end_faults(&self) {
-        self.tallies().values_mut().for_each(|it| it.is_recovering = true);
+    pub fn has_failed_when_calm(&self, name: &str) -> bool {
+        self.tallies().get(name).is_some_and(|tally| tally.has_failed_when_calm)
     }
 
     pub fn kills(&self, name: &str) -> u32 {
@@ -196,16 +151,9 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.timed_out += u32::from(execution.ended == Ended::TimedOut);
-        if self.is_unserved(execution) {
-            tally.cases_since_outage = Some(0);
-            tally.has_unexplained_outage |= !tally.is_failing
-                && execution.timeline.as_ref().is_some_and(|it| !it.has_met_fault && !execution.is_broken());
-        } else {
-            tally.cases_since_outage =
-                tally.cases_since_outage.map(|cases| cases + tally.cases_of(execution));
-        }
+
         tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
-        if !is_calm && !tally.is_recovering {
+        if !is_calm {
             // What a command had passed when it timed out may precede the faults.
             let follows_fault = |case: &Case| {
                 let seen = execution.timeline.as_ref().map(|it| it.exposure(case.span.as_ref()));

@@ -291,6 +291,10 @@ pub fn commands_must_be_served_steadily() {
         let commands = [("t/serial_driver_a", &*driver), ("t/eventually_e", CONNECT)];
         run_of(&templates("violations: [3]", &commands), "simulated", 1, FAULT).assert(code, says);
     }
+    // Three writes after the last fault would cover up what it has lost.
+    let (write, check) = (after_outage("echo >> written"), "[ $(cat written | wc -l) -gt 2 ] || exit 3");
+    let loses = templates("violations: [3]", &[("t/serial_driver_a", &write), ("t/finally_f", check)]);
+    run_of(&loses, "simulated", 1, "schedule: {at: 3s, fault: kill, for: 1s}").assert(1, "`t/finally_f`");
     for (then, code, says) in [("sleep 999", 2, "`t/anytime_a`"), ("! echo nothing new", 0, "Valid")] {
         let anytime = after_outage(then);
         let commands =
@@ -321,5 +325,6 @@ pub fn repeated_drivers_keep_the_rules() {
         probed.replace("rm, -f, unindexed", "sh, -c, 'mkdir once && rm unindexed; test ! -e unindexed'");
     std::fs::write(&file, text.replace("tests: {", &stuck)).expect("a file");
     run_of(&dir, "simulated", 1, FAULT).assert(2, "the probes fail after the test's last writes");
+    std::fs::remove_file(dir.path().join("v1/t/finally_f")).expect("own file");
     run_of(&dir, "simulated", 1, &format!("{FAULT}\nliveness: warn")).assert(0, "the probes fail after");
 }

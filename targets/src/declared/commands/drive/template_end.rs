@@ -28,7 +28,7 @@ impl Driver<'_> {
     pub(super) fn is_suspect(&self, driver: &TestCommand) -> bool {
         let name = &driver.name;
         self.judge.has_passed(name)
-            && (self.judge.is_failing(name) || self.judge.has_hung(name) || self.judge.is_unsteady(name))
+            && (self.judge.is_failing(name) || self.judge.has_hung(name) || self.is_unsteady(name))
     }
 
     /// The drivers that this one may need, as a consumer needs its producer.
@@ -108,7 +108,7 @@ impl Driver<'_> {
         }
         if passes < PASSES_AFTER_A_HANG && self.judge.kills(&driver.name) > before {
             self.judge.doubt_driver(&driver.name, "some of its executions time out");
-        } else if self.judge.is_unsteady(&driver.name) {
+        } else if self.is_unsteady(&driver.name) {
             self.until_steady(driver, limit).await?;
         }
         Ok(())
@@ -123,18 +123,20 @@ impl Driver<'_> {
                 self.repeat_after_hang(driver, limit).await?;
             } else if all.is_empty() || self.judge.is_failing(&driver.name) {
                 self.until_served(driver, limit).await?;
-            } else if self.judge.is_unsteady(&driver.name) {
+            } else if self.is_unsteady(&driver.name) {
                 self.until_steady(driver, limit).await?;
             }
         }
         // After its singleton an `anytime_` need not pass, but it must be served.
         for anytime in self.of(&[Kind::Anytime]) {
-            if !self.of(&[Kind::Singleton]).is_empty() && self.is_suspect(anytime) {
+            let is_in_doubt =
+                self.is_suspect(anytime) && self.is_hanging(anytime) || self.is_unsteady(&anytime.name);
+            if is_in_doubt && !self.of(&[Kind::Singleton]).is_empty() {
                 self.until_steady(anytime, limit).await?;
             }
         }
         if writes_again {
-            self.executor.on.await_healed(limit).await;
+            self.await_healed(limit).await;
         }
         match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
             Some(command) => {

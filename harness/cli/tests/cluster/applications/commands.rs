@@ -326,5 +326,6 @@ pub fn repeated_drivers_keep_the_rules() {
     std::fs::write(&file, text.replace("tests: {", &stuck)).expect("a file");
     run_of(&dir, "simulated", 1, FAULT).assert(2, "the probes fail after the test's last writes");
     std::fs::remove_file(dir.path().join("v1/t/finally_f")).expect("own file");
-    run_of(&dir, "simulated", 1, &format!("{FAULT}\nliveness: warn")).assert(0, "the probes fail after");
+    run_of(&dir, "simulated", 1, "schedule: {at: 1s, fault: kill, for: 1s}\nliveness: warn")
+        .assert(0, "the probes fail after");
 }

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 64] = [
+const NIGHTLY: [(&str, &str, &str); 65] = [
     ("partial_hangs", "1-4", "twist=some-writes-hang trial=hunt members=none apps=0 shrinks=no"),
     (
         "failed_writes_beside_reads",
@@ -120,6 +120,7 @@ const NIGHTLY: [(&str, &str, &str); 64] = [
         "twist=loses trial=hunt split=shards,resumed,nights way=own members=none apps=0 shrinks=no",
     ),
     ("hunts_of_workers", "1-3", "trial=hunt split=workers members=none apps=0 shrinks=no"),
+    ("names_while_requests_are_observed", "140531", "trial=hunt form=compose"),
     ("sham_fixes", "1-3", "twist=complaint-becomes-a-crash,two-leaders-scaled-down trial=replay way=health"),
     ("task_group", "1", "twist=in-a-task-group package=python members=none fault=none"),
     (

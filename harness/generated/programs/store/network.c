@@ -12,7 +12,24 @@ typedef union {
     struct sockaddr_in6 v6;
 } Address;
 
-/* A static program has no resolver, so names come from /etc/hosts. */
+/* Asks Docker's name server for a name of one label. The reply ends with an address if it has any. */
+static bool ask_name_server(const char *name, struct in_addr *address) {
+    enum { HEADER = 12, ANSWERS = 7, AFTER_LABEL = 5 };
+    size_t length = strlen(name);
+    unsigned char message[512] = {[2] = 1, [5] = 1, [HEADER] = length};
+    memcpy(mempcpy(message + HEADER + 1, name, length), "\0\0\1\0\1", AFTER_LABEL);
+    Address server = {.v4 = {.sin_family = AF_INET, .sin_port = htons(53), .sin_addr = {inet_addr("127.0.0.11")}}};
+    struct pollfd link = {.fd = socket(AF_INET, SOCK_DGRAM, 0), .events = POLLIN};
+    bool is_answered = !connect(link.fd, &server.any, sizeof server.v4) &&
+                       write(link.fd, message, HEADER + 1 + length + AFTER_LABEL) > 0 && poll(&link, 1, 2000) > 0;
+    ssize_t got = is_answered ? read(link.fd, message, sizeof message) : 0;
+    close(link.fd);
+    if (got <= HEADER || !message[ANSWERS]) return false;
+    memcpy(address, message + got - sizeof *address, sizeof *address);
+    return true;
+}
+
+/* A static program has no resolver. Runs that observe requests leave other nodes out of /etc/hosts, as Docker does. */
 static bool look_up(const char *name, struct in_addr *address) {
     FILE *hosts = fopen("/etc/hosts", "r");
     char line[512];
@@ -23,7 +40,7 @@ static bool look_up(const char *name, struct in_addr *address) {
             is_found = !strcmp(word, name) && inet_pton(AF_INET, first, address) == 1;
     }
     if (hosts) fclose(hosts);
-    return is_found;
+    return is_found || ask_name_server(name, address);
 }
 
 /* Of several endpoints with commas between them, this takes the first. */

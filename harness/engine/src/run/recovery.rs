@@ -108,6 +108,13 @@ impl ActiveRun<'_> {
         } else if !unsteady.is_empty() {
             for Unsteady { f, silent, all, last: (node, error) } in unsteady {
                 let node = deployment.name(node);
+                if all == 0 {
+                    let why = format!(
+                        "`{f}` got no answer on {node} between faults, and was not sent again: {error}"
+                    );
+                    self.note_undecided(None, why);
+                    continue;
+                }
                 let why = format!(
                     "{silent} of {all} operations `{f}` still get no answer {seconds:.0} s after healing, unlike before the faults; \
                      the last, on {node}: {error}"

@@ -60,7 +60,7 @@ impl Function {
     }
 }
 
-/// A function of which too many operations of a round got no answer.
+/// A function of which too many operations of a round got no answer, or of which it had none.
 #[derive(Debug)]
 pub(crate) struct Unsteady {
     pub f: Arc<str>,
@@ -125,7 +125,8 @@ impl Silences {
 
     pub fn end_round(&mut self) -> Vec<Unsteady> {
         let unsteady = |(f, it): (&Arc<str>, &mut Function)| {
-            let (silent, all) = it.round.take().filter(|round| !round.is_steady())?.total();
+            let (silent, all) =
+                it.round.take().filter(|round| round.0.is_empty() || !round.is_steady())?.total();
             Some(Unsteady { f: f.clone(), silent, all, last: it.last.clone() })
         };
         self.functions.iter_mut().filter_map(unsteady).collect()
@@ -162,6 +163,7 @@ mod tests {
         assert!(is_steady(&[[0, 48, 1], [1, 48, 2]]), "a few deadlocks");
         assert!(!is_steady(&[[0, 45, 5], [1, 45, 5]]), "one key of ten hangs");
         assert!(!is_steady(&[[0, 96, 0], [1, 2, 2]]), "one node hangs");
+        assert!(!is_steady(&[]), "no write was tried");
     }
 
     #[test]

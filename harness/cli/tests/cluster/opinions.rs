@@ -54,6 +54,10 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_tell_a_check_from_a_parser", parsers_are_no_checks),
         Test::new("hunts_pass_a_test_of_convergence", convergence_is_a_check),
         Test::new("hunts_warn_if_every_run_has_a_known_finding", known_findings_may_hide_others),
+        Test::new(
+            "hunts_report_a_failed_start_beside_a_known_finding",
+            a_known_finding_does_not_hide_a_failed_start,
+        ),
         Test::new("a_second_kind_of_kill_waits_for_a_slow_start", restarts_wait_for_each_other),
         Test::new("a_failure_without_faults_gets_its_own_run", a_restart_does_not_hide_a_failed_trial),
         Test::new("a_crash_in_the_trial_of_the_rate_is_told", a_backlog_does_not_excuse_a_crash),
@@ -224,6 +228,18 @@ fn known_findings_may_hide_others() {
     let project = Project::new("forgets", "losses");
     project.write("known.txt", "counter/*");
     project.shows(&project.hunt(0, "--seeds 2 --known known.txt"), "what the known findings hide");
+}
+
+/// The program logs the known line, and then dies of something else.
+fn a_known_finding_does_not_hide_a_failed_start() {
+    let project = Project::with("", json!({}));
+    let db = json!({"command": "echo BROKEN index; sleep 1; exit 3", "ports": {"client": 7000}, "ready": {"port": "client"}});
+    project.write(
+        "target.yaml",
+        &json!({"name": "dead", "trouble": ["BROKEN"], "roles": {"db": db}}).to_string(),
+    );
+    project.write("known.txt", "dead/crash/*");
+    project.shows(&project.hunt(2, "--seeds 2 --known known.txt"), "dead/unjudged/failed-start");
 }
 
 /// Each life logs that it starts, and 4 s later that it serves.

@@ -78,8 +78,10 @@ impl Mishaps {
                 .map(|(name, text)| notice(NoticeKind::Unjudged, text, Some(format!("unjudged/{name}")))),
         );
         // The reason of a broken run is among the problems.
+        let broke = breakage(history)
+            .filter(|_| run.outcome != RunOutcome::Fail || broke_by_target(history) == Some(true));
         let told = BTreeSet::from_iter(
-            Tolerated::all(history).map(|(note, _)| note).chain(breakage(history)).map(|it| &it.text),
+            Tolerated::all(history).map(|(note, _)| note).chain(broke).map(|it| &it.text),
         );
         let warnings = run.warnings.iter().filter(|it| !told.contains(it));
         notices.extend(warnings.map(|text| notice(NoticeKind::Warning, text, None)));
@@ -134,8 +136,13 @@ fn blind_spots<'a>(
 ) -> impl Iterator<Item = (&'static str, &'a str)> {
     let gap = run.checks.get(SIMULATION).filter(|it| it.valid == Valid::Unknown);
     let lost = history.notes.iter().find(|note| note.kind == Assertions::LOST);
+    // A run with a finding does not count as broken, and that finding may be a known one.
+    let broke = breakage(history)
+        .filter(|_| run.outcome == RunOutcome::Fail && broke_by_target(history) == Some(true));
+    let stage = if has_phase(history, "warm-up") { "broken-run" } else { "failed-start" };
     gap.map(|_| (SIMULATION, &*run.reason))
         .into_iter()
+        .chain(broke.map(|note| (stage, &*note.text)))
         .chain(lost.map(|note| (Assertions::NAME, &*note.text)))
 }
 

@@ -239,7 +239,11 @@ fn a_known_finding_does_not_hide_a_failed_start() {
         &json!({"name": "dead", "trouble": ["BROKEN"], "roles": {"db": db}}).to_string(),
     );
     project.write("known.txt", "dead/crash/*");
-    project.shows(&project.hunt(2, "--seeds 2 --known known.txt"), "dead/unjudged/failed-start");
+    project.shows(&project.hunt(2, "--seeds 2 --known known.txt"), "dead/unjudged/failed-start/db/code-3");
+    project.write("known.txt", "dead/*");
+    let done = project.hunt(2, "--seeds 2 --known known.txt");
+    project.shows(&done, "too few runs have a verdict");
+    assert!(!done.stderr.contains("two different runs"), "{}", done.stderr);
 }
 
 /// Each life logs that it starts, and 4 s later that it serves.

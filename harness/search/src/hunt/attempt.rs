@@ -12,7 +12,7 @@ use squall_checkers::Valid;
 use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Stop, lack_of_room};
-use squall_facts::Reason;
+use squall_facts::{Reason, Warning};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::hunt::{Notice, NoticeKind};
 use squall_reports::{Results, RunOutcome, RunResult};
@@ -298,7 +298,7 @@ impl Shared<'_> {
         Ok(lab.spent)
     }
 
-    /// A known finding must not hide an unclear failure, nor a known line in a log give a verdict to a run that would have none.
+    /// A known finding must not hide an unclear failure or a broken run, nor a known line in a log give a verdict to a run that would have none.
     fn look_past_known(&self, run: &mut RunResult, observed: &mut Observed, reasons: &[Reason]) {
         let are_known = observed.symptoms.iter().all(|it| self.groups().known.has(&it.signature));
         // A `sometimes` need only be true in some run of the hunt.
@@ -310,7 +310,9 @@ impl Shared<'_> {
             .filter(|_| has_only_lines(run))
             .map(|(name, _)| format!("the check `{name}` has no verdict"));
         let unclear = reasons.iter().find(|it| it.may_be_violation()).map(Reason::to_string);
-        if let Some(why) = unclear.or(open).filter(|_| are_known && run.outcome == RunOutcome::Fail) {
+        let broke = run.warnings.iter().find(|it| matches!(Warning::read(it), Warning::Broke(_))).cloned();
+        if let Some(why) = unclear.or(broke).or(open).filter(|_| are_known && run.outcome == RunOutcome::Fail)
+        {
             (run.outcome, run.reason) = (RunOutcome::Unknown, format!("apart from known findings, {why}"));
             observed.symptoms.clear();
         }
@@ -392,7 +394,8 @@ impl Shared<'_> {
                 return Ok(true);
             }
         };
-        let same = run.hash == first.hash && (run.hash.is_some() || run.outcome == first.outcome);
+        // A broken run has no hash, and known findings may have changed the first one's outcome.
+        let same = run.hash == first.hash && (run.hash.is_some() || run.valid == first.valid);
         if !same {
             // A snapshot may be the cause, and must not cost another finding.
             self.starts.borrow_mut().turn_off();

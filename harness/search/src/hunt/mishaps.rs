@@ -7,7 +7,7 @@ use squall_checkers::run::{Assertions, Properties};
 use squall_engine::described::UNREADABLE;
 use squall_engine::losses::PREFIX;
 use squall_facts::Reason;
-use squall_facts::notes::{CheckError, LossyCrash, Property, Recovered, Tolerated, Warned};
+use squall_facts::notes::{CheckError, LossyCrash, ProgramExit, Property, Recovered, Tolerated, Warned};
 use squall_history::{History, Note};
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 use squall_reports::text::cut;
@@ -77,6 +77,10 @@ impl Mishaps {
             blind_spots(history, run)
                 .map(|(name, text)| notice(NoticeKind::Unjudged, text, Some(format!("unjudged/{name}")))),
         );
+        notices.extend(
+            breakage_beside_finding(history, run)
+                .map(|(name, text)| notice(NoticeKind::Unjudged, text, Some(format!("unjudged/{name}")))),
+        );
         // The reason of a broken run is among the problems.
         let broke = breakage(history)
             .filter(|_| run.outcome != RunOutcome::Fail || broke_by_target(history) == Some(true));
@@ -136,14 +140,28 @@ fn blind_spots<'a>(
 ) -> impl Iterator<Item = (&'static str, &'a str)> {
     let gap = run.checks.get(SIMULATION).filter(|it| it.valid == Valid::Unknown);
     let lost = history.notes.iter().find(|note| note.kind == Assertions::LOST);
-    // A run with a finding does not count as broken, and that finding may be a known one.
-    let broke = breakage(history)
-        .filter(|_| run.outcome == RunOutcome::Fail && broke_by_target(history) == Some(true));
-    let stage = if has_phase(history, "warm-up") { "broken-run" } else { "failed-start" };
     gap.map(|_| (SIMULATION, &*run.reason))
         .into_iter()
-        .chain(broke.map(|note| (stage, &*note.text)))
         .chain(lost.map(|note| (Assertions::NAME, &*note.text)))
+}
+
+/// The name and the text of the error in a run that counts as failed instead of broken. Its finding may be a known one.
+fn breakage_beside_finding<'a>(history: &'a History, run: &RunResult) -> Option<(String, &'a str)> {
+    let note = breakage(history)
+        .filter(|_| run.outcome == RunOutcome::Fail && broke_by_target(history) == Some(true))?;
+    let exit = ProgramExit::all(history)
+        .map(|(_, it)| it)
+        .filter(|it| it.expected == Some(false) && it.code != Some(0))
+        .last();
+    let name = match exit {
+        _ if has_phase(history, "warm-up") => "broken-run".to_owned(),
+        Some(ProgramExit { program, signal: Some(signal), .. }) => {
+            format!("failed-start/{program}/signal-{signal}")
+        }
+        Some(ProgramExit { program, code: Some(code), .. }) => format!("failed-start/{program}/code-{code}"),
+        _ => "failed-start/not-ready".to_owned(),
+    };
+    Some((name, &note.text))
 }
 
 /// Keeps the first and the last lines of a long text. A traceback ends with its exception.

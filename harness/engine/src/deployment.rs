@@ -632,11 +632,15 @@ impl Deployment {
         self.active.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// When the last fault ended. `None` before the first fault, and while one is active.
+    /// When a fault last began or ended. `None` before the first fault, and while one is active that explains an outage.
     #[doc(hidden)]
     pub fn quiet_since(&self) -> Option<std::time::Instant> {
         let changed = *self.fault_changed.read().unwrap_or_else(PoisonError::into_inner);
-        changed.filter(|_| self.active.read().unwrap_or_else(PoisonError::into_inner).is_empty())
+        // A description begins with the fault's name.
+        let is_mild = |it: &String| {
+            it.split_once(':').is_some_and(|(kind, _)| squall_facts::faults::Trait::Mild.is_of(kind))
+        };
+        changed.filter(|_| self.active.read().unwrap_or_else(PoisonError::into_inner).values().all(is_mild))
     }
 
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.

@@ -84,6 +84,8 @@ pub enum Trait {
     Processes,
     /// It is about what applications depend on, and would mostly have no effect on a store. So `all` leaves it out.
     OfApplications,
+    /// Systems usually go on serving under it, so it does not explain an outage.
+    Mild,
 }
 
 /// One kind of fault.
@@ -103,10 +105,10 @@ const fn row(name: &'static str, family: Family, traits: &'static [Trait]) -> Pr
 /// All built-in faults. Hunts draw from them in this order, so a new one goes to the end.
 pub const ALL: &[Profile] = &[
     row("partition", Cuts, &[Hunted, OnLinks]),
-    row("delay", Delays, &[OnLinks]),
+    row("delay", Delays, &[OnLinks, Mild]),
     row("loss", Packets, &[OnLinks]),
-    row("duplicate", Packets, &[OnLinks, PacketCounter]),
-    row("reorder", Delays, &[OnLinks, PacketCounter]),
+    row("duplicate", Packets, &[OnLinks, PacketCounter, Mild]),
+    row("reorder", Delays, &[OnLinks, PacketCounter, Mild]),
     row("corrupt", Packets, &[OnLinks, PacketCounter]),
     row("bandwidth", Delays, &[OnLinks, PacketCounter]),
     row("reset", Cuts, &[OnLinks, Tcp]),
@@ -121,15 +123,15 @@ pub const ALL: &[Profile] = &[
     row("rolling-restart", Restarts, &[Hunted, SendsStop]),
     row("rotate", Restarts, &[OnLinks, TakesSites, SendsKill, SendsStop, SendsPause]),
     row("crash-loop", Kills, &[Hunted, SendsKill]),
-    row("cpu", Stalls, &[]),
+    row("cpu", Stalls, &[Mild]),
     row("memory", Stalls, &[]),
-    row("clock", Clocks, &[]),
+    row("clock", Clocks, &[Mild]),
     row("power-loss", Power, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-power-loss", 0.5),
     row("torn-write", Others, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-torn-write", 0.5),
     row("lost-fsync", Others, &[HarmsDurable, Unsurvivable]),
     row("disk-error", Others, &[HarmsDurable]).at_failpoints("failpoint-error", 0.5),
     row("disk-full", Others, &[]),
-    row("slow-disk", Others, &[Hunted]),
+    row("slow-disk", Others, &[Hunted, Mild]),
     row("stale-read", Others, &[HarmsDurable, Unsurvivable, OldBlocks]),
     row("bit-flip", Others, &[HarmsDurable, Unsurvivable]),
     row("truncate", Others, &[HarmsDurable, Unsurvivable]),
@@ -138,9 +140,9 @@ pub const ALL: &[Profile] = &[
     row("failpoint-torn-write", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-stall", Stalls, &[TakesSites, Holds, Interception]),
     row("failpoint-error", Others, &[TakesSites, Interception]),
-    row("threads", Stalls, &[Interception]),
+    row("threads", Stalls, &[Interception, Mild]),
     row("membership", Operations, &[OnLinks, NewPrograms]),
-    row("maintenance", Operations, &[]),
+    row("maintenance", Operations, &[Mild]),
     row("restore", Operations, &[RollsBack, Unsurvivable, NewPrograms]),
     row("upgrade", Operations, &[NewPrograms]),
     row("request-error", Packets, &[Connections, Requests, OfApplications]),

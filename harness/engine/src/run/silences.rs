@@ -40,8 +40,8 @@ impl Counts {
 struct Function {
     /// Its operations that began before the first fault, from its first answer on.
     calm: Counts,
-    /// For each node, the start of the last time between faults in which it has answered.
-    answered_in: BTreeMap<usize, Instant>,
+    /// The start of the last time between faults in which it was answered.
+    answered_in: Option<Instant>,
     /// Whether one has got no answer although the system was back from its last fault, and few were answered since.
     has_relapsed: bool,
     /// The node and the error of the last one without an answer, and the answers since.
@@ -53,9 +53,9 @@ struct Function {
 
 impl Function {
     /// Whether the attempt's node should have got over the last fault.
-    fn is_back(&self, attempt: Attempt) -> bool {
-        self.answered_in.iter().any(|(node, since)| {
-            attempt.quiet_since == Some(*since) && (*node == attempt.node || since.elapsed() > WARMING)
+    fn is_back(&self, attempt: Attempt, has_node_answered: bool) -> bool {
+        self.answered_in.is_some_and(|since| {
+            attempt.quiet_since == Some(since) && (has_node_answered || since.elapsed() > WARMING)
         })
     }
 }
@@ -73,6 +73,8 @@ pub(crate) struct Unsteady {
 #[derive(Debug, Default)]
 pub(crate) struct Silences {
     functions: BTreeMap<Arc<str>, Function>,
+    /// For each node, the start of the last time between faults in which it has answered any function.
+    answered_in: BTreeMap<usize, Instant>,
     round_length: u32,
     round_over: Stop,
 }
@@ -90,9 +92,11 @@ impl Silences {
         function.answers_since += 1;
         if let Some(error) = silence {
             (function.last, function.answers_since) = ((attempt.node, error.to_owned()), 0);
-            function.has_relapsed |= !attempt.may_be_stale && function.is_back(attempt);
+            let has_node_answered = self.answered_in.get(&attempt.node) == attempt.quiet_since.as_ref();
+            function.has_relapsed |= !attempt.may_be_stale && function.is_back(attempt, has_node_answered);
         } else {
-            function.answered_in.extend(attempt.quiet_since.map(|since| (attempt.node, since)));
+            function.answered_in = function.answered_in.max(attempt.quiet_since);
+            self.answered_in.extend(attempt.quiet_since.map(|since| (attempt.node, since)));
             function.has_relapsed &= function.answers_since < ROUND;
         }
         if let Some(round) = &mut function.round {
@@ -164,6 +168,21 @@ mod tests {
         assert!(!is_steady(&[[0, 45, 5], [1, 45, 5]]), "one key of ten hangs");
         assert!(!is_steady(&[[0, 96, 0], [1, 2, 2]]), "one node hangs");
         assert!(!is_steady(&[]), "no write was tried");
+    }
+
+    #[test]
+    fn a_node_that_answers_only_reads_is_in_doubt() {
+        let (mut silences, quiet) =
+            (Silences::default(), Attempt { quiet_since: Some(Instant::now()), ..Attempt::default() });
+        play(
+            &mut silences,
+            "write",
+            &[[0, 9, 0], [1, 9, 0]],
+            Attempt { began_calmly: true, ..Attempt::default() },
+        );
+        play(&mut silences, "read", &[[1, 1, 0]], quiet);
+        play(&mut silences, "write", &[[0, 5, 0], [1, 0, 1]], quiet);
+        assert_eq!(silences.in_doubt(), ["write".into()]);
     }
 
     #[test]

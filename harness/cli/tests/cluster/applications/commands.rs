@@ -289,13 +289,29 @@ pub fn commands_must_be_served_steadily() {
             "mkdir turn 2>/dev/null && exit; rmdir turn; echo >> failed; [ $(wc -l < failed) -gt {failures} ] || ! echo HTTP 503"
         ));
         let commands = [("t/serial_driver_a", &*driver), ("t/eventually_e", CONNECT)];
+        for faults in
+            [FAULT, "schedule: [{at: 200ms, fault: kill, for: 500ms}, {at: 0s, fault: delay, for: 4s}]"]
+        {
+            run_of(&templates("violations: [3]", &commands), "simulated", 1, faults).assert(code, says);
+        }
+    }
+    // The rounds follow the final command, so they convict nobody for what it has destroyed.
+    for (then, code, says) in [("exit", 0, "Valid"), ("exit 3", 2, "after the final commands")] {
+        let driver = after_outage(&format!(
+            "[ ! -e checked ] || {then}; mkdir turn 2>/dev/null || {{ rmdir turn; ! echo HTTP 503; }}"
+        ));
+        let commands = [("t/serial_driver_a", &*driver), ("t/finally_f", "touch checked")];
         run_of(&templates("violations: [3]", &commands), "simulated", 1, FAULT).assert(code, says);
     }
     // Three writes after the last fault would cover up what it has lost.
     let (write, check) = (after_outage("echo >> written"), "[ $(cat written | wc -l) -gt 2 ] || exit 3");
     let loses = templates("violations: [3]", &[("t/serial_driver_a", &write), ("t/finally_f", check)]);
     run_of(&loses, "simulated", 1, "schedule: {at: 3s, fault: kill, for: 1s}").assert(1, "`t/finally_f`");
-    for (then, code, says) in [("sleep 999", 2, "`t/anytime_a`"), ("! echo nothing new", 0, "Valid")] {
+    for (then, code, says) in [
+        ("sleep 999", 2, "`t/anytime_a`"),
+        ("! echo HTTP 503", 2, "`t/anytime_a`"),
+        ("! echo nothing new", 0, "Valid"),
+    ] {
         let anytime = after_outage(then);
         let commands =
             [("t/singleton_driver_s", "true"), ("t/anytime_a", &anytime), ("t/eventually_e", CONNECT)];

@@ -1,6 +1,7 @@
 //! Whether a command is served steadily after the recovery. One that draws its request can pass although all its writes fail.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -8,7 +9,6 @@ use squall_engine::Error;
 
 use super::Driver;
 use crate::declared::commands::execute::{Ended, Execution};
-use crate::declared::commands::judge::AGAIN;
 use crate::declared::commands::plan::{Kind, TestCommand};
 use crate::declared::commands::suite::Cause;
 
@@ -17,8 +17,8 @@ const ROUND: usize = 12;
 /// The limit of the recovery has room for this many pauses between rounds.
 const PAUSES_IN_LIMIT: u32 = 3;
 
-/// The commands that lacked an answer although they had passed since the last fault. Only they are repeated, because further
-/// writes can cover up a loss that the final commands would find.
+/// The commands that lacked an answer although they had passed since the last fault. Only they are repeated, because a
+/// round of a test suite is expensive.
 #[derive(Default)]
 pub(super) struct Relapses(Mutex<BTreeMap<String, Course>>);
 
@@ -28,6 +28,8 @@ struct Course {
     passed_in: Option<Instant>,
     /// How many executions must still be served in a row.
     owed: usize,
+    /// Whether its last execution was not served.
+    is_down: bool,
 }
 
 impl Relapses {
@@ -35,12 +37,17 @@ impl Relapses {
     pub fn add(&self, name: &str, execution: &Execution, quiet_since: Option<Instant>) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let course = all.entry(name.to_owned()).or_default();
+        course.is_down = is_unserved(execution);
         if execution.ended == Ended::Passed {
-            *course =
-                Course { passed_in: quiet_since.max(course.passed_in), owed: course.owed.saturating_sub(1) };
-        } else if is_unserved(execution) && quiet_since.is_some() && quiet_since <= course.passed_in {
+            (course.passed_in, course.owed) =
+                (quiet_since.max(course.passed_in), course.owed.saturating_sub(1));
+        } else if course.is_down && quiet_since.is_some() && quiet_since <= course.passed_in {
             course.owed = ROUND;
         }
+    }
+
+    pub fn is_down(&self, name: &str) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(name).is_some_and(|it| it.is_down)
     }
 
     fn has(&self, name: &str) -> bool {
@@ -67,13 +74,30 @@ impl Driver<'_> {
         self.relapses.has(name) && !self.judge.has_failed_when_calm(name)
     }
 
-    /// Requires a command to pass again, and to do so steadily if that is in doubt. Returns whether it has passed.
-    pub(super) async fn until_served(&self, command: &TestCommand, limit: Duration) -> Result<bool, Error> {
-        let has_passed = self.until_passed(AGAIN, command, limit).await?;
-        if has_passed && self.is_unsteady(&command.name) {
+    /// Repeats those of these commands that are in doubt. This follows the final commands, because further writes can cover up
+    /// a loss that they would find.
+    pub(super) async fn check_steadiness(
+        &self,
+        commands: &[&TestCommand],
+        limit: Duration,
+    ) -> Result<(), Error> {
+        self.is_past_finals.store(!self.of(&[Kind::Eventually, Kind::Finally]).is_empty(), Ordering::Relaxed);
+        // One that is down has had its time already.
+        for command in
+            commands.iter().filter(|it| self.is_unsteady(&it.name) && !self.relapses.is_down(&it.name))
+        {
             self.until_steady(command, limit).await?;
         }
-        Ok(has_passed)
+        Ok(())
+    }
+
+    /// A final command may have destroyed what a driver checks, so a later failure is no violation.
+    pub(super) fn judge_past_finals(&self, command: &TestCommand, execution: &Execution) {
+        self.ledger.record(&command.name, execution, false);
+        if !is_unserved(execution) && execution.cause().is_some_and(|it| it != Cause::Excused) {
+            self.judge
+                .doubt_driver(&command.name, &format!("after the final commands: {}", execution.summary()));
+        }
     }
 
     /// Repeats a command until a whole round has no outage. The run is unknown if one that began after `limit` still has any.

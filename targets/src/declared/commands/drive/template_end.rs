@@ -108,8 +108,6 @@ impl Driver<'_> {
         }
         if passes < PASSES_AFTER_A_HANG && self.judge.kills(&driver.name) > before {
             self.judge.doubt_driver(&driver.name, "some of its executions time out");
-        } else if self.is_unsteady(&driver.name) {
-            self.until_steady(driver, limit).await?;
         }
         Ok(())
     }
@@ -122,15 +120,14 @@ impl Driver<'_> {
             if self.judge.has_hung(&driver.name) {
                 self.repeat_after_hang(driver, limit).await?;
             } else if all.is_empty() || self.judge.is_failing(&driver.name) {
-                self.until_served(driver, limit).await?;
-            } else if self.is_unsteady(&driver.name) {
-                self.until_steady(driver, limit).await?;
+                self.until_passed(AGAIN, driver, limit).await?;
             }
         }
         // After its singleton an `anytime_` need not pass, but it must be served.
         for anytime in self.of(&[Kind::Anytime]) {
-            let is_in_doubt =
-                self.is_suspect(anytime) && self.is_hanging(anytime) || self.is_unsteady(&anytime.name);
+            let is_in_doubt = self.is_suspect(anytime)
+                && (self.is_hanging(anytime) || self.relapses.is_down(&anytime.name))
+                || self.is_unsteady(&anytime.name);
             if is_in_doubt && !self.of(&[Kind::Singleton]).is_empty() {
                 self.until_steady(anytime, limit).await?;
             }
@@ -151,6 +148,6 @@ impl Driver<'_> {
                 "a driver was killed, so no finally_ command may run",
             ),
         }
-        Ok(())
+        self.check_steadiness(&self.proven_drivers(), limit).await
     }
 }

@@ -70,7 +70,7 @@ pub(crate) async fn perform(
         }
     };
     deployment.measure().await?;
-    deployment.announce_harm();
+    deployment.announce_fault(fault.name());
     let injected = fault.begin(&planned.plan, &on).await.map_err(|e| cannot(fault, "begin", e))?;
     record_begin(&on, fault, &*injected, planned);
     let seen = tokio::time::sleep(lasts.min(SEEN_MIN));

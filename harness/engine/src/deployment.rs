@@ -23,6 +23,7 @@ use std::time::Duration;
 use squall_cluster::{
     ClientNet, Disk, DiskFault, Endpoint, Exit, Limits, Links, Node, Program, ProgramState,
 };
+use squall_facts::faults::Trait;
 use tokio::sync::Mutex as AsyncMutex;
 
 use crate::Error;
@@ -87,8 +88,7 @@ pub struct Deployment {
     // Single programs that faults keep down: the fault's id, the node and the program.
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
-    /// When a fault last began or ended.
-    fault_changed: RwLock<Option<std::time::Instant>>,
+    quiet_since: RwLock<Option<std::time::Instant>>,
     /// Set when the first fault begins.
     pub(crate) traffic_before_harm: std::sync::OnceLock<crate::watch::traffic::Traffic>,
     /// Set when an experiment leaves a fault out.
@@ -169,7 +169,7 @@ impl Deployment {
             taps: Default::default(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
-            fault_changed: RwLock::default(),
+            quiet_since: RwLock::default(),
             traffic_before_harm: Default::default(),
             spared: Default::default(),
             used_slots: Default::default(),
@@ -632,21 +632,25 @@ impl Deployment {
         self.active.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// When a fault last began or ended. `None` before the first fault, and while one is active that explains an outage.
+    /// When the last fault ended that explains an outage. `None` before the first fault, and while such a one is active.
     #[doc(hidden)]
     pub fn quiet_since(&self) -> Option<std::time::Instant> {
-        let changed = *self.fault_changed.read().unwrap_or_else(PoisonError::into_inner);
-        // A description begins with the fault's name.
-        let is_mild = |it: &String| {
-            it.split_once(':').is_some_and(|(kind, _)| squall_facts::faults::Trait::Mild.is_of(kind))
-        };
-        changed.filter(|_| self.active.read().unwrap_or_else(PoisonError::into_inner).values().all(is_mild))
+        *self.quiet_since.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
     #[doc(hidden)]
     pub fn announce_harm(&self) {
         self.traffic_before_harm.get_or_init(|| crate::watch::traffic::count(self).unwrap_or_default());
+    }
+
+    /// The same for a fault of this kind, which also ends a quiet time.
+    #[doc(hidden)]
+    pub fn announce_fault(&self, kind: &str) {
+        self.announce_harm();
+        if !Trait::Mild.is_of(kind) {
+            *self.quiet_since.write().unwrap_or_else(PoisonError::into_inner) = None;
+        }
     }
 
     /// Says that an experiment leaves a fault out. Clients go on as long as they would after it, so that fewer operations
@@ -667,12 +671,15 @@ impl Deployment {
         if description.is_some() {
             self.announce_harm();
         }
-        *self.fault_changed.write().unwrap_or_else(PoisonError::into_inner) = Some(std::time::Instant::now());
         let mut active = self.active.write().unwrap_or_else(PoisonError::into_inner);
         match description {
             Some(description) => active.insert(id, description),
             None => active.remove(&id),
         };
+        // A description begins with the fault's name.
+        let is_mild = |it: &String| it.split_once(':').is_some_and(|(kind, _)| Trait::Mild.is_of(kind));
+        let mut since = self.quiet_since.write().unwrap_or_else(PoisonError::into_inner);
+        *since = active.values().all(is_mild).then(|| since.unwrap_or_else(std::time::Instant::now));
     }
 
     /// A node's name.

@@ -84,7 +84,7 @@ pub enum Trait {
     Processes,
     /// It is about what applications depend on, and would mostly have no effect on a store. So `all` leaves it out.
     OfApplications,
-    /// Systems usually go on serving under it, so it does not explain an outage.
+    /// It neither stops nor slows anything, so it does not explain an outage.
     Mild,
 }
 
@@ -105,10 +105,10 @@ const fn row(name: &'static str, family: Family, traits: &'static [Trait]) -> Pr
 /// All built-in faults. Hunts draw from them in this order, so a new one goes to the end.
 pub const ALL: &[Profile] = &[
     row("partition", Cuts, &[Hunted, OnLinks]),
-    row("delay", Delays, &[OnLinks, Mild]),
+    row("delay", Delays, &[OnLinks]),
     row("loss", Packets, &[OnLinks]),
     row("duplicate", Packets, &[OnLinks, PacketCounter, Mild]),
-    row("reorder", Delays, &[OnLinks, PacketCounter, Mild]),
+    row("reorder", Delays, &[OnLinks, PacketCounter]),
     row("corrupt", Packets, &[OnLinks, PacketCounter]),
     row("bandwidth", Delays, &[OnLinks, PacketCounter]),
     row("reset", Cuts, &[OnLinks, Tcp]),
@@ -123,7 +123,7 @@ pub const ALL: &[Profile] = &[
     row("rolling-restart", Restarts, &[Hunted, SendsStop]),
     row("rotate", Restarts, &[OnLinks, TakesSites, SendsKill, SendsStop, SendsPause]),
     row("crash-loop", Kills, &[Hunted, SendsKill]),
-    row("cpu", Stalls, &[Mild]),
+    row("cpu", Stalls, &[]),
     row("memory", Stalls, &[]),
     row("clock", Clocks, &[Mild]),
     row("power-loss", Power, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-power-loss", 0.5),
@@ -131,7 +131,7 @@ pub const ALL: &[Profile] = &[
     row("lost-fsync", Others, &[HarmsDurable, Unsurvivable]),
     row("disk-error", Others, &[HarmsDurable]).at_failpoints("failpoint-error", 0.5),
     row("disk-full", Others, &[]),
-    row("slow-disk", Others, &[Hunted, Mild]),
+    row("slow-disk", Others, &[Hunted]),
     row("stale-read", Others, &[HarmsDurable, Unsurvivable, OldBlocks]),
     row("bit-flip", Others, &[HarmsDurable, Unsurvivable]),
     row("truncate", Others, &[HarmsDurable, Unsurvivable]),
@@ -140,9 +140,9 @@ pub const ALL: &[Profile] = &[
     row("failpoint-torn-write", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-stall", Stalls, &[TakesSites, Holds, Interception]),
     row("failpoint-error", Others, &[TakesSites, Interception]),
-    row("threads", Stalls, &[Interception, Mild]),
+    row("threads", Stalls, &[Interception]),
     row("membership", Operations, &[OnLinks, NewPrograms]),
-    row("maintenance", Operations, &[Mild]),
+    row("maintenance", Operations, &[]),
     row("restore", Operations, &[RollsBack, Unsurvivable, NewPrograms]),
     row("upgrade", Operations, &[NewPrograms]),
     row("request-error", Packets, &[Connections, Requests, OfApplications]),

@@ -89,7 +89,8 @@ impl Silences {
             }
             return;
         }
-        function.answers_since += 1;
+        // During a fault, a refused connection looks like an answer.
+        function.answers_since += u32::from(attempt.quiet_since.is_some());
         if let Some(error) = silence {
             (function.last, function.answers_since) = ((attempt.node, error.to_owned()), 0);
             let has_node_answered = self.answered_in.get(&attempt.node) == attempt.quiet_since.as_ref();
@@ -183,6 +184,8 @@ mod tests {
         play(&mut silences, "read", &[[1, 1, 0]], quiet);
         play(&mut silences, "write", &[[0, 5, 0], [1, 0, 1]], quiet);
         assert_eq!(silences.in_doubt(), ["write".into()]);
+        play(&mut silences, "write", &[[1, 99, 0]], Attempt::default());
+        assert_eq!(silences.in_doubt(), ["write".into()], "refusals during a kill prove nothing");
     }
 
     #[test]

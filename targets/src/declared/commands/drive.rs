@@ -48,8 +48,6 @@ pub(super) struct Driver<'a> {
     turn: RwLock<()>,
     /// Whether a check has ended while the system was still working off a backlog.
     is_draining: AtomicBool,
-    /// Whether final commands have run.
-    is_past_finals: AtomicBool,
     /// How each workload command has run before the faults.
     paces: BTreeMap<String, Pace>,
     doubts: Doubts,
@@ -90,7 +88,6 @@ impl<'a> Driver<'a> {
             commands,
             turn: RwLock::new(()),
             is_draining: AtomicBool::new(false),
-            is_past_finals: AtomicBool::new(false),
             paces: BTreeMap::new(),
             doubts: Doubts::default(),
             relapses: Default::default(),
@@ -201,9 +198,7 @@ impl<'a> Driver<'a> {
     }
 
     fn judge_driver(&self, command: &TestCommand, execution: &Execution) {
-        if execution.ended != Ended::Passed && self.is_past_finals.load(Ordering::Relaxed) {
-            return self.judge_past_finals(command, execution);
-        } else if self.doubts.defers(command, execution) {
+        if self.doubts.defers(command, execution) {
             return;
         }
         self.ledger.record(&command.name, execution, false);
@@ -447,7 +442,7 @@ impl<'a> Driver<'a> {
                 Kind::Eventually => _ = self.until_passed(EVENTUALLY, command, limit).await?,
                 Kind::Finally => self.once(command).await?,
                 Kind::Parallel if self.judge.has_passed(&command.name) => {
-                    has_written |= self.until_passed(AGAIN, command, limit).await?;
+                    has_written |= self.until_served(command, limit).await?;
                 }
                 _ => {}
             }
@@ -455,7 +450,7 @@ impl<'a> Driver<'a> {
         if has_written {
             self.await_healed(limit).await;
         }
-        self.check_steadiness(&self.of(&[Kind::Parallel]), limit).await
+        Ok(())
     }
 }
 

@@ -290,18 +290,10 @@ pub fn commands_must_be_served_steadily() {
         ));
         let commands = [("t/serial_driver_a", &*driver), ("t/eventually_e", CONNECT)];
         for faults in
-            [FAULT, "schedule: [{at: 200ms, fault: kill, for: 500ms}, {at: 0s, fault: delay, for: 4s}]"]
+            [FAULT, "schedule: [{at: 200ms, fault: kill, for: 500ms}, {at: 0s, fault: clock, for: 4s}]"]
         {
             run_of(&templates("violations: [3]", &commands), "simulated", 1, faults).assert(code, says);
         }
-    }
-    // The rounds follow the final command, so they convict nobody for what it has destroyed.
-    for (then, code, says) in [("exit", 0, "Valid"), ("exit 3", 2, "after the final commands")] {
-        let driver = after_outage(&format!(
-            "[ ! -e checked ] || {then}; mkdir turn 2>/dev/null || {{ rmdir turn; ! echo HTTP 503; }}"
-        ));
-        let commands = [("t/serial_driver_a", &*driver), ("t/finally_f", "touch checked")];
-        run_of(&templates("violations: [3]", &commands), "simulated", 1, FAULT).assert(code, says);
     }
     // Three writes after the last fault would cover up what it has lost.
     let (write, check) = (after_outage("echo >> written"), "[ $(cat written | wc -l) -gt 2 ] || exit 3");

@@ -1,7 +1,6 @@
 //! Whether a command is served steadily after the recovery. One that draws its request can pass although all its writes fail.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -9,6 +8,7 @@ use squall_engine::Error;
 
 use super::Driver;
 use crate::declared::commands::execute::{Ended, Execution};
+use crate::declared::commands::judge::AGAIN;
 use crate::declared::commands::plan::{Kind, TestCommand};
 use crate::declared::commands::suite::Cause;
 
@@ -17,8 +17,8 @@ const ROUND: usize = 12;
 /// The limit of the recovery has room for this many pauses between rounds.
 const PAUSES_IN_LIMIT: u32 = 3;
 
-/// The commands that lacked an answer although they had passed since the last fault. Only they are repeated, because a
-/// round of a test suite is expensive.
+/// The commands that lacked an answer although they had passed since the last fault. Only they are repeated, because further
+/// writes can cover up a loss that the final commands would find. The rounds cannot follow those, which may clean up.
 #[derive(Default)]
 pub(super) struct Relapses(Mutex<BTreeMap<String, Course>>);
 
@@ -74,30 +74,13 @@ impl Driver<'_> {
         self.relapses.has(name) && !self.judge.has_failed_when_calm(name)
     }
 
-    /// Repeats those of these commands that are in doubt. This follows the final commands, because further writes can cover up
-    /// a loss that they would find.
-    pub(super) async fn check_steadiness(
-        &self,
-        commands: &[&TestCommand],
-        limit: Duration,
-    ) -> Result<(), Error> {
-        self.is_past_finals.store(!self.of(&[Kind::Eventually, Kind::Finally]).is_empty(), Ordering::Relaxed);
-        // One that is down has had its time already.
-        for command in
-            commands.iter().filter(|it| self.is_unsteady(&it.name) && !self.relapses.is_down(&it.name))
-        {
+    /// Requires a command to pass again, and to do so steadily if that is in doubt. Returns whether it has passed.
+    pub(super) async fn until_served(&self, command: &TestCommand, limit: Duration) -> Result<bool, Error> {
+        let has_passed = self.until_passed(AGAIN, command, limit).await?;
+        if has_passed && self.is_unsteady(&command.name) {
             self.until_steady(command, limit).await?;
         }
-        Ok(())
-    }
-
-    /// A final command may have destroyed what a driver checks, so a later failure is no violation.
-    pub(super) fn judge_past_finals(&self, command: &TestCommand, execution: &Execution) {
-        self.ledger.record(&command.name, execution, false);
-        if !is_unserved(execution) && execution.cause().is_some_and(|it| it != Cause::Excused) {
-            self.judge
-                .doubt_driver(&command.name, &format!("after the final commands: {}", execution.summary()));
-        }
+        Ok(has_passed)
     }
 
     /// Repeats a command until a whole round has no outage. The run is unknown if one that began after `limit` still has any.

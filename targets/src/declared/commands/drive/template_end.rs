@@ -108,6 +108,8 @@ impl Driver<'_> {
         }
         if passes < PASSES_AFTER_A_HANG && self.judge.kills(&driver.name) > before {
             self.judge.doubt_driver(&driver.name, "some of its executions time out");
+        } else if self.is_unsteady(&driver.name) {
+            self.until_steady(driver, limit).await?;
         }
         Ok(())
     }
@@ -120,7 +122,9 @@ impl Driver<'_> {
             if self.judge.has_hung(&driver.name) {
                 self.repeat_after_hang(driver, limit).await?;
             } else if all.is_empty() || self.judge.is_failing(&driver.name) {
-                self.until_passed(AGAIN, driver, limit).await?;
+                self.until_served(driver, limit).await?;
+            } else if self.is_unsteady(&driver.name) {
+                self.until_steady(driver, limit).await?;
             }
         }
         // After its singleton an `anytime_` need not pass, but it must be served.
@@ -148,6 +152,6 @@ impl Driver<'_> {
                 "a driver was killed, so no finally_ command may run",
             ),
         }
-        self.check_steadiness(&self.proven_drivers(), limit).await
+        Ok(())
     }
 }

@@ -11,6 +11,7 @@ pub(crate) mod lifecycle;
 pub mod losses;
 pub(crate) mod proxy;
 pub(crate) mod published;
+mod quiet;
 pub(crate) mod ready;
 pub(crate) mod taps;
 mod turns;
@@ -88,7 +89,7 @@ pub struct Deployment {
     // Single programs that faults keep down: the fault's id, the node and the program.
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
-    quiet_since: RwLock<Option<std::time::Instant>>,
+    quiet: quiet::QuietTimes,
     /// Set when the first fault begins.
     pub(crate) traffic_before_harm: std::sync::OnceLock<crate::watch::traffic::Traffic>,
     /// Set when an experiment leaves a fault out.
@@ -169,7 +170,7 @@ impl Deployment {
             taps: Default::default(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
-            quiet_since: RwLock::default(),
+            quiet: Default::default(),
             traffic_before_harm: Default::default(),
             spared: Default::default(),
             used_slots: Default::default(),
@@ -635,7 +636,13 @@ impl Deployment {
     /// When the last fault ended that explains an outage. `None` before the first fault, and while such a one is active.
     #[doc(hidden)]
     pub fn quiet_since(&self) -> Option<std::time::Instant> {
-        *self.quiet_since.read().unwrap_or_else(PoisonError::into_inner)
+        self.quiet.current()
+    }
+
+    /// What [`Deployment::quiet_since`] was at this time.
+    #[doc(hidden)]
+    pub fn quiet_since_at(&self, time: std::time::Instant) -> Option<std::time::Instant> {
+        self.quiet.start_at(time)
     }
 
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
@@ -649,7 +656,7 @@ impl Deployment {
     pub fn announce_fault(&self, kind: &str) {
         self.announce_harm();
         if !Trait::Mild.is_of(kind) {
-            *self.quiet_since.write().unwrap_or_else(PoisonError::into_inner) = None;
+            self.quiet.set(false);
         }
     }
 
@@ -678,8 +685,7 @@ impl Deployment {
         };
         // A description begins with the fault's name.
         let is_mild = |it: &String| it.split_once(':').is_some_and(|(kind, _)| Trait::Mild.is_of(kind));
-        let mut since = self.quiet_since.write().unwrap_or_else(PoisonError::into_inner);
-        *since = active.values().all(is_mild).then(|| since.unwrap_or_else(std::time::Instant::now));
+        self.quiet.set(active.values().all(is_mild));
     }
 
     /// A node's name.

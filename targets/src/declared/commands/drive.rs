@@ -243,9 +243,12 @@ impl<'a> Driver<'a> {
             self.executor.execute(slot, command, None, over, cancel, &mut disturbance).await?
         {
             self.judge_driver(command, &execution);
-            // A timeout outlasts the faults that begin meanwhile.
-            let is_quiet =
-                execution.ended == Ended::TimedOut || self.executor.on.quiet_since() == quiet_since;
+            // A fault does not explain the timeout of a command that was overdue before it began.
+            let time = match execution.ended {
+                Ended::TimedOut => self.judge.overdue_after(&command.name).min(begun.elapsed()),
+                _ => begun.elapsed(),
+            };
+            let is_quiet = self.executor.on.quiet_since_at(begun + time) == quiet_since;
             self.relapses.add(&command.name, &execution, quiet_since.filter(|_| is_quiet));
             if execution.ended == Ended::Passed {
                 self.judge.add_time_of_pass(&command.name, begun.elapsed());

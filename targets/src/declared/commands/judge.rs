@@ -104,6 +104,14 @@ impl Judge {
         }
     }
 
+    /// Twice the mean time of a command's passes.
+    pub fn overdue_after(&self, name: &str) -> Duration {
+        self.tallies()
+            .get(name)
+            .and_then(|it| (2 * it.time_of_passes).checked_div(it.passed))
+            .unwrap_or_default()
+    }
+
     /// Leaves the run without a verdict, and a hunt too: a stall looks the same as a stock or a queue that has run out.
     pub fn doubt_driver(&self, name: &str, how: &str) {
         let why = format!(

@@ -108,6 +108,12 @@ impl Silences {
         }
     }
 
+    /// Takes note of a timeout after the probes have passed. One lucky answer must not make up for many of these.
+    pub fn add_late_timeout(&mut self, f: &str, attempt: Attempt) {
+        let is_late = !attempt.may_be_stale && attempt.quiet_since.is_some_and(|it| it.elapsed() > WARMING);
+        self.functions.get_mut(f).into_iter().for_each(|it| it.has_relapsed |= is_late);
+    }
+
     /// The functions of which the current round needs more operations.
     pub fn owed(&self) -> impl Iterator<Item = &Arc<str>> {
         let is_short = |round: &Counts| round.total().1 < self.round_length;
@@ -186,6 +192,16 @@ mod tests {
         assert_eq!(silences.in_doubt(), ["write".into()]);
         play(&mut silences, "write", &[[1, 99, 0]], Attempt::default());
         assert_eq!(silences.in_doubt(), ["write".into()], "refusals during a kill prove nothing");
+    }
+
+    #[test]
+    fn a_timeout_long_after_healing_is_in_doubt() {
+        let mut silences = Silences::default();
+        play(&mut silences, "write", &[[0, 9, 0]], Attempt { began_calmly: true, ..Attempt::default() });
+        for (since, in_doubt) in [(Instant::now() + 99 * WARMING, 0), (Instant::now() - 2 * WARMING, 1)] {
+            silences.add_late_timeout("write", Attempt { quiet_since: Some(since), ..Attempt::default() });
+            assert_eq!(silences.in_doubt().len(), in_doubt);
+        }
     }
 
     #[test]

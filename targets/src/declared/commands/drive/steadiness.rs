@@ -28,7 +28,9 @@ struct Course {
     passed_in: Option<Instant>,
     /// How many executions must still be served in a row.
     owed: usize,
-    /// Whether its last execution was not served.
+    /// The start of the last time between faults in which it has timed out.
+    hung_in: Option<Instant>,
+    /// Whether it was not served between faults, nor ever since.
     is_down: bool,
 }
 
@@ -37,7 +39,12 @@ impl Relapses {
     pub fn add(&self, name: &str, execution: &Execution, quiet_since: Option<Instant>) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let course = all.entry(name.to_owned()).or_default();
-        course.is_down = is_unserved(execution);
+        course.is_down = is_unserved(execution) && (course.is_down || quiet_since.is_some());
+        let has_hung = execution.ended == Ended::TimedOut && quiet_since.is_some();
+        // One hang may only have met a stale connection.
+        if has_hung && std::mem::replace(&mut course.hung_in, quiet_since) == quiet_since {
+            course.owed = ROUND;
+        }
         if execution.ended == Ended::Passed {
             (course.passed_in, course.owed) =
                 (quiet_since.max(course.passed_in), course.owed.saturating_sub(1));

@@ -151,8 +151,7 @@ fn breakage_beside_finding<'a>(history: &'a History, run: &RunResult) -> Option<
         .filter(|_| run.outcome == RunOutcome::Fail && broke_by_target(history) == Some(true))?;
     let exit = ProgramExit::all(history)
         .map(|(_, it)| it)
-        .filter(|it| it.expected == Some(false) && it.code != Some(0))
-        .last();
+        .rfind(|it| it.expected == Some(false) && it.code != Some(0));
     let name = match exit {
         _ if has_phase(history, "warm-up") => "broken-run".to_owned(),
         Some(ProgramExit { program, signal: Some(signal), .. }) => {

@@ -118,10 +118,16 @@ impl Host {
     pub(super) async fn start(&self, spec: &Spec) -> Result<(Conversation, Handle), Error> {
         match self {
             Host::Cluster(node) => {
-                if matches!(node.state(&spec.name), ProgramState::Running { .. }) {
+                let (state, mut program) = (node.state(&spec.name), spec.program(node.data_dir()));
+                if matches!(state, ProgramState::Running { .. }) {
                     node.stop(&spec.name, Duration::ZERO).await?;
                 }
-                let conversation = node.converse(&spec.program(node.data_dir())).await?;
+                // The first start has written the packages. That takes longer than starting a small client, which with
+                // `per_process` happens for each operation of an outage.
+                if !matches!(state, ProgramState::Absent) {
+                    program.files.clear();
+                }
+                let conversation = node.converse(&program).await?;
                 Ok((conversation, Handle::Node(node.clone(), spec.name.clone())))
             }
             Host::Machine(dir) => self.start_here(spec, dir),

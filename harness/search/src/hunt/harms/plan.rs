@@ -12,6 +12,8 @@ use squall_reports::hunt::Harm;
 const OPERATIONS: f64 = 100.0;
 const RATE_MAX: f64 = 50.0;
 const SECONDS: (f64, f64) = (2.0, 10.0);
+/// All operations of an outage fail alike, and each may start a client program.
+const RATE_WHILE_DOWN: f64 = 10.0;
 /// The seconds of a first try with test commands, which have no rate.
 const SECONDS_OF_COMMANDS: f64 = 4.0;
 /// The share of the replies that are wrong. The others let a test get as far as its checks.
@@ -49,6 +51,7 @@ pub(super) fn harmed(sample: &RunPlan, harm: Harm, attempt: usize, has_disks: bo
     let rate = sample.rate.0.map_or(RATE_MAX, |rate| rate.min(RATE_MAX));
     let seconds =
         if has_commands { SECONDS_OF_COMMANDS } else { (OPERATIONS / rate).clamp(SECONDS.0, SECONDS.1) };
+    let rate = if harm == Harm::Outage { rate.min(RATE_WHILE_DOWN) } else { rate };
     let mut plan = RunPlan {
         name: format!("harm-{}", harm as usize),
         seed: sample.seed.wrapping_add(attempt as u64),

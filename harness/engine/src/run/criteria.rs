@@ -108,8 +108,8 @@ impl RecoveryCriteria {
             let is_silent =
                 (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !may_be_refused;
             state.silences.add(&op.f, attempt, is_silent.then_some(error));
-            if has_timed_out && state.all_met.is_some() {
-                state.silences.add_late_timeout(&op.f, attempt);
+            if is_silent && state.all_met.is_some() {
+                state.silences.add_after_probes(&op.f, attempt, has_timed_out);
             }
         }
         let of_operation = match op.on {

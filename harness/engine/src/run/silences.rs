@@ -82,6 +82,7 @@ pub(crate) struct Silences {
 impl Silences {
     /// Takes note of an operation. `silence` is its error if it got no answer.
     pub fn add(&mut self, f: &Arc<str>, attempt: Attempt, silence: Option<&str>) {
+        let has_node_answered = self.has_node_answered(attempt);
         let function = self.functions.entry(f.clone()).or_default();
         if attempt.began_calmly {
             if silence.is_none() || function.calm.total().1 > 0 {
@@ -93,7 +94,6 @@ impl Silences {
         function.answers_since += u32::from(attempt.quiet_since.is_some());
         if let Some(error) = silence {
             (function.last, function.answers_since) = ((attempt.node, error.to_owned()), 0);
-            let has_node_answered = self.answered_in.get(&attempt.node) == attempt.quiet_since.as_ref();
             function.has_relapsed |= !attempt.may_be_stale && function.is_back(attempt, has_node_answered);
         } else {
             function.answered_in = function.answered_in.max(attempt.quiet_since);
@@ -108,10 +108,17 @@ impl Silences {
         }
     }
 
-    /// Takes note of a timeout after the probes have passed. One lucky answer must not make up for many of these.
-    pub fn add_late_timeout(&mut self, f: &str, attempt: Attempt) {
+    /// Takes note of an unanswered operation after the probes have passed. One lucky answer must not make up for many of these.
+    /// A node that turns every request away at once may only be loading its data.
+    pub fn add_after_probes(&mut self, f: &str, attempt: Attempt, has_timed_out: bool) {
         let is_late = !attempt.may_be_stale && attempt.quiet_since.is_some_and(|it| it.elapsed() > WARMING);
-        self.functions.get_mut(f).into_iter().for_each(|it| it.has_relapsed |= is_late);
+        let counts = is_late && (has_timed_out || self.has_node_answered(attempt));
+        self.functions.get_mut(f).into_iter().for_each(|it| it.has_relapsed |= counts);
+    }
+
+    /// Whether the attempt's node has answered any function since the last fault.
+    fn has_node_answered(&self, attempt: Attempt) -> bool {
+        self.answered_in.get(&attempt.node) == attempt.quiet_since.as_ref()
     }
 
     /// The functions of which the current round needs more operations.
@@ -199,8 +206,24 @@ mod tests {
         let mut silences = Silences::default();
         play(&mut silences, "write", &[[0, 9, 0]], Attempt { began_calmly: true, ..Attempt::default() });
         for (since, in_doubt) in [(Instant::now() + 99 * WARMING, 0), (Instant::now() - 2 * WARMING, 1)] {
-            silences.add_late_timeout("write", Attempt { quiet_since: Some(since), ..Attempt::default() });
+            silences.add_after_probes(
+                "write",
+                Attempt { quiet_since: Some(since), ..Attempt::default() },
+                true,
+            );
             assert_eq!(silences.in_doubt().len(), in_doubt);
+        }
+    }
+
+    #[test]
+    fn a_late_outage_is_in_doubt_once_the_node_answers_other_functions() {
+        let mut silences = Silences::default();
+        play(&mut silences, "write", &[[0, 9, 0]], Attempt { began_calmly: true, ..Attempt::default() });
+        let late = Attempt { quiet_since: Some(Instant::now() - 2 * WARMING), ..Attempt::default() };
+        for reads in [0, 1] {
+            play(&mut silences, "read", &[[0, reads, 0]], late);
+            silences.add_after_probes("write", late, false);
+            assert_eq!(silences.in_doubt().len(), reads);
         }
     }
 

@@ -93,7 +93,8 @@ def exact_pair(seed: str, limits: Mapping[str, str]) -> Pair:
         dice.one_in("keep-going", 3)
         # Shrinking and the second opinion take a minute.
         dice.one_in("shrinks", 20)
-        dice.pick("split", "whole*5 workers shards resumed nights")
+        if dice.pick("split", "whole*5 workers shards resumed nights") == "shards":
+            dice.one_in("known-only-to-merge", 2)
     if has_forms(dice):
         # Writing the description makes choices too.
         forms.description(dice, sound)

@@ -204,6 +204,9 @@ class Trial:
             worker = [*half, "--share", "place", "--store", "parts"]
             commands = [worker, worker, ["hunt", "--merge", "place", *known]]
         elif split == "shards":
+            if known and self.pair.dice["known-only-to-merge"] == "yes":
+                half = [it for it in half if it not in (*known, "--keep-going")]
+                half.append("--keep-going")
             shards = [[*half, "--shard", f"{it}/2", "--store", "parts"] for it in "12"]
             commands = [*shards, ["hunt", "--merge", "parts", *known]]
         elif split == "resumed":

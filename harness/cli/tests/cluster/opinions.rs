@@ -68,6 +68,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("trouble_before_a_disk_fault_is_not_excused", a_fault_excuses_only_later_trouble),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
+        Test::new("a_shard_with_a_finding_tries_the_test", a_shard_with_a_finding_tries_the_test),
         Test::new("workers_doubt_a_blind_test", blindness_reaches_the_merge_of_workers),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
         Test::new("hunts_notice_errors_in_checks", notices::errors_in_checks_are_not_green),
@@ -244,6 +245,9 @@ fn a_known_finding_does_not_hide_a_failed_start() {
     let done = project.hunt(2, "--seeds 2 --known known.txt");
     project.shows(&done, "too few runs have a verdict");
     assert!(!done.stderr.contains("two different runs"), "{}", done.stderr);
+    project.hunt(1, "--seeds 2 --keep-going --store unlisted");
+    let merged = project.squall(2, "hunt --merge unlisted --known known.txt");
+    project.shows(&merged, "too few runs have a verdict apart from known findings: 0 of 2");
 }
 
 /// Each life logs that it starts, and 4 s later that it serves.
@@ -405,6 +409,20 @@ fn blindness_survives_shards_and_resuming() {
     project.write("workload.py", &project.read("workload.py").replace("sys.argv[1]", "'both'"));
     project.hunt(0, "--seeds 1 --shard 1/2 --store parts --resume");
     project.squall(0, "hunt --merge parts");
+}
+
+/// The counter complains in about half of its restarts.
+fn a_shard_with_a_finding_tries_the_test() {
+    let project = Project::new("", "nothing");
+    let mut keys: Json = serde_json::from_str(&project.read("target.yaml")).expect("a description");
+    keys["trouble"] = json!(["BROKEN"]);
+    keys["roles"]["db"]["command"] =
+        "mkdir first || [ $(od -An -N1 -tu1 /dev/urandom) -lt 128 ] || echo BROKEN; exec {dir}/counter"
+            .into();
+    project.write("target.yaml", &keys.to_string());
+    project.write("known.txt", "counter/crash/*");
+    project.hunt(1, "--seed 1 --seeds 12 --keep-going --no-shrink --shard 1/1 --store parts");
+    project.shows(&project.squall(2, "hunt --merge parts --known known.txt"), "noticed none of the harms");
 }
 
 fn harms_work_on_local() {

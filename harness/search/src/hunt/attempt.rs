@@ -311,10 +311,15 @@ impl Shared<'_> {
             .map(|(name, _)| format!("the check `{name}` has no verdict"));
         let unclear = reasons.iter().find(|it| it.may_be_violation()).map(Reason::to_string);
         let broke = run.warnings.iter().find(|it| matches!(Warning::read(it), Warning::Broke(_))).cloned();
-        if let Some(why) = unclear.or(broke).or(open).filter(|_| are_known && run.outcome == RunOutcome::Fail)
-        {
-            (run.outcome, run.reason) = (RunOutcome::Unknown, format!("apart from known findings, {why}"));
-            observed.symptoms.clear();
+        let why = unclear.clone().or(broke).or(open).filter(|_| run.outcome == RunOutcome::Fail);
+        match why {
+            Some(why) if are_known => {
+                (run.outcome, run.reason) =
+                    (RunOutcome::Unknown, format!("apart from known findings, {why}"));
+                observed.symptoms.clear();
+            }
+            Some(_) => (observed.is_otherwise_undecided, observed.otherwise_unclear) = (true, unclear),
+            None => {}
         }
     }
 

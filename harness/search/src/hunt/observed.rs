@@ -27,6 +27,9 @@ pub(super) struct Observed {
     pub sometimes: Sometimes,
     pub mishaps: Mishaps,
     pub reasons: Vec<Reason>,
+    /// Whether it has no verdict apart from its new findings, and the unclear failure that is the reason, if one is.
+    pub is_otherwise_undecided: bool,
+    pub otherwise_unclear: Option<String>,
     pub features: Features,
     /// Each with only the nodes that reached it after the cluster was ready.
     pub sites: Vec<SiteCount>,
@@ -58,7 +61,6 @@ pub(super) fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Obser
         assertions: super::assertions::of_run(dir, run),
         sometimes: Sometimes::of(dir, run),
         mishaps: Mishaps::of(log, run),
-        reasons: Vec::new(),
         features,
         sites,
         waits: Waits::of(dir),
@@ -66,5 +68,6 @@ pub(super) fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Obser
         throughput: throughput(log).filter(|_| !Properties::declared(log, "eventually").is_empty()),
         history: symptoms.first().and(history).map(Arc::new),
         symptoms,
+        ..Observed::default()
     }
 }

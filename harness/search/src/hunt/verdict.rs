@@ -43,8 +43,19 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
     // A hunt may end at a new finding, before it has tried everything.
     if report.runs() > 0 && report.new_findings().next().is_none() {
         doubts.extend(doubts_about_coverage(report).chain(doubt_about_checks(report)));
+        doubts.extend(doubts_past_known(report));
     }
     doubts
+}
+
+/// What remains of the failed runs whose findings were listed as known only after they had run.
+fn doubts_past_known(report: &HuntReport) -> impl Iterator<Item = Doubt> {
+    let ([decided, unknown, broke], open) = (report.verdicts(), report.evidence.otherwise_undecided);
+    let few = too_few([decided.saturating_sub(open), unknown + open, broke], " apart from known findings");
+    let unclear = report.evidence.otherwise_unclear.iter();
+    unclear
+        .map(|why| Doubt::untested(format!("a failure may be a finding: apart from known findings, {why}")))
+        .chain(few.filter(|_| open > 0))
 }
 
 /// The runs whose cluster should have started. Settings that a hunt has drawn may be impossible, but not if other runs have started with them.
@@ -217,6 +228,15 @@ mod tests {
             problem("reworded".into(), vec![Reason::Contradiction { what: String::new() }]),
         );
         assert_eq!(doubts(&report), [Doubt::untested("a failure may be a finding: reworded")]);
+    }
+
+    #[test]
+    fn an_unclear_failure_remains_when_the_finding_beside_it_becomes_known() {
+        let mut report = HuntReport { passed: 9, failed: 1, ..HuntReport::default() };
+        report.evidence.otherwise_undecided = 1;
+        assert_eq!(doubts(&report), []);
+        report.evidence.otherwise_unclear = Some("KeyError".into());
+        assert!(doubts(&report)[0].reason.ends_with("apart from known findings, KeyError"));
     }
 
     #[test]

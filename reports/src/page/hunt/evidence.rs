@@ -28,6 +28,11 @@ pub struct Evidence {
     pub hung_seconds: f64,
     /// The failures that did not come again with the same seed.
     pub unconfirmed: u64,
+    /// The failed runs that have no verdict apart from their findings. A merge or a resumption may list those as known.
+    pub otherwise_undecided: u64,
+    /// The first unclear failure in such a run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub otherwise_unclear: Option<String>,
     /// The findings and notices of earlier hunts whose runs have not been repeated to a verdict since they were last seen.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub unretried: BTreeSet<String>,

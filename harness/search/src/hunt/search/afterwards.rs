@@ -39,8 +39,10 @@ impl Search<'_> {
     /// Tries whether the test can fail, if the hunt might pass otherwise.
     pub(super) async fn try_the_test(&mut self) -> anyhow::Result<()> {
         let report = &self.record.report;
-        let has_failed =
-            report.new_findings().next().is_some() || report.evidence.latest.ended_early.is_some();
+        // The merge of shards may list their findings as known, and cannot harm anything itself.
+        let is_lone_shard = self.options.shard.is_some() && self.options.share.is_none();
+        let has_failed = report.new_findings().next().is_some() && !is_lone_shard
+            || report.evidence.latest.ended_early.is_some();
         if !self.options.harms {
             // Those from before `--resume` would keep their doubt.
             self.record.report.harms.clear();

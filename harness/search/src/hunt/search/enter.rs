@@ -144,6 +144,11 @@ impl Search<'_> {
             mishaps::add(report, Notice { first_seed: line.seed, run, known, ..notice.clone() });
         }
         let (RunPlan { target, nodes, .. }, evidence) = (&pick.plan, &mut report.evidence);
+        if observed.is_otherwise_undecided && line.outcome == RunOutcome::Fail {
+            evidence.otherwise_undecided += 1;
+            evidence.otherwise_unclear =
+                evidence.otherwise_unclear.take().or(observed.otherwise_unclear.clone());
+        }
         // In real time, a busy machine can keep a cluster from starting.
         if let Some(has_started) = has_started.filter(|_| self.shared.provider.is_deterministic()) {
             let settings = format!("{} {} {nodes}", run.target, target.options);

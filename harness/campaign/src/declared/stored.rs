@@ -160,6 +160,20 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
     changes(&before, &after).into_iter().find(is_weaker)
 }
 
+/// Whether a file of this name is a final check of the stored system, and is used for nothing else. Other files of a test may hold the
+/// code under test, such as a client library.
+pub fn is_final_check(run: &Path, file: &str) -> bool {
+    let Some(mut system) = read(run) else { return false };
+    let names = |json: &Json| {
+        json.to_string().split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).any(|word| word == file)
+    };
+    let is_check = ["eventually", "finally"].map(|key| {
+        let commands = system.pointer_mut(&format!("/test/{key}")).map(Json::take);
+        commands.is_some_and(|it| names(&it)) || file.starts_with(&format!("{key}_"))
+    });
+    is_check.contains(&true) && !names(&system)
+}
+
 fn changes(before: &Json, after: &Json) -> Vec<String> {
     let (before, after) = (by_key(before), by_key(after));
     let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();

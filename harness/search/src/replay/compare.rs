@@ -1,8 +1,9 @@
 //! Compares a simulated run with its repetition: their system calls, and the files that they read.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use squall_campaign::internal::{description_changes, weakened_key};
+use squall_campaign::internal::{description_changes, is_final_check, weakened_key};
 use squall_reports::text::inert;
 use squall_simulated::internal::{Differences, Listings, Machine, hardware_random, real_counter};
 use squall_simulated::{Gaps, Inputs, Summary, calls};
@@ -19,7 +20,7 @@ pub(super) struct Comparison {
     pub text: String,
     /// The keys of the description and the files that differ. None if the stored run has no digests.
     pub changes: Option<Vec<String>>,
-    /// A key of the description that has changed, and may now check less.
+    /// A key of the description or a file that has changed, and may now check less.
     pub weakened: Option<String>,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
@@ -49,7 +50,9 @@ impl Comparison {
         let keys = description_changes(stored, again);
         Some(Comparison {
             same: before == now,
-            weakened: weakened_key(stored, again),
+            weakened: weakened_key(stored, again)
+                .map(|key| format!("the description's `{key}`"))
+                .or_else(|| only_changed_check(stored, inputs.as_ref().filter(|_| keys.is_empty())?)),
             text,
             changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs
@@ -112,6 +115,16 @@ impl Comparison {
             suspects => format!("no file that the run reads has changed, but {}", named(&suspects)),
         })
     }
+}
+
+/// A final check that has changed, if only such files have.
+fn only_changed_check(stored: &Path, (before, now): &(Inputs, Inputs)) -> Option<String> {
+    let name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
+    let known = BTreeSet::from_iter(before.files.values());
+    let changed =
+        Vec::from_iter(now.files.iter().filter(|(_, it)| !known.contains(it)).map(|(path, _)| name(path)));
+    let first = changed.first().filter(|_| changed.iter().all(|file| is_final_check(stored, file)))?;
+    Some(format!("only the check `{}`", inert(first)))
 }
 
 fn other_machine(stored: &Path) -> Option<String> {

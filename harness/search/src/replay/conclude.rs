@@ -179,8 +179,8 @@ impl Replay<'_> {
         let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
         let untested = new.find_map(|it| Warning::read(it).untested());
         let untested = untested.map(|what| format!("less is tested than before: {what}"));
-        let weakened = self.comparison.as_ref().and_then(|it| it.weakened.as_ref()).map(|key| {
-            format!("the description's `{key}` has changed, and may only check less. Verify the fix with the checks that failed")
+        let weakened = self.comparison.as_ref().and_then(|it| it.weakened.as_ref()).map(|what| {
+            format!("{what} has changed, and may only check less. Verify the fix with the checks that failed")
         });
         let doubt = if self.runs.is_interrupted() {
             Some("the search was interrupted")

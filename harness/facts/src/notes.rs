@@ -69,6 +69,11 @@ notes! {
         crash: Option<i32> = null,
     }
 
+    /// The commands of the test templates from which a run has drawn its own.
+    "template-commands" => TemplateCommands<'a> {
+        names: Vec<&'a str>,
+    }
+
     /// A line of a node's log shows trouble.
     "panic" => Panic<'a> {
         file: &'a str,
@@ -299,6 +304,8 @@ pub struct Unready<'a> {
 }
 
 impl Property<'_> {
+    /// The kind for a command that runs during the faults, and must pass at least once.
+    pub const DRIVER: &'static str = "command";
     /// The kinds of the properties that a test command passes: during the faults, after them, as an `eventually`, and at the end.
     pub const UNDER_FAULTS: &'static str = "faulted-command";
     pub const REPEATED: &'static str = "repeated-command";

@@ -153,7 +153,10 @@ class Programs:
         for name, document in pair.documents(project).items():
             (folder / name).write_text(yaml(document).lstrip() + "\n")
         for name, text in project.files.items():
+            (folder / name).parent.mkdir(exist_ok=True)
             (folder / name).write_text(text, encoding="utf-8")
+            if text.startswith("#!"):
+                (folder / name).chmod(0o755)
         (folder / "bug.conf").write_text(
             "".join(f"{k}={v}\n" for k, v in project.bug.items())
         )

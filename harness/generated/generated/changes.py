@@ -165,6 +165,21 @@ def print_a_known_line(dice: Dice, project: Project) -> None:
     project.flags += ["--known", "known.txt"]
 
 
+def fail_a_known_check(dice: Dice, project: Project) -> None:
+    project.top["test"]["finally"] = {"cosmetic": "exit 3"}
+    project.files["known.txt"] = "*/properties/cosmetic\n"
+    project.flags += ["--known", "known.txt"]
+
+
+def add_a_hanging_check(dice: Dice, project: Project) -> None:
+    project.top["test"]["finally"]["audit"] = "sleep infinity"
+
+
+def add_a_stray_check(dice: Dice, project: Project) -> None:
+    name = dice.pick("stray", "main/final_stray checks/finally_stray")
+    project.files[f"templates/{name}"] = "#!/bin/sh\nexit 3\n"
+
+
 def accept_a_bug(dice: Dice, project: Project) -> None:
     """Its program goes on, so that a second bug can show."""
     bug = dice.pick("accepted", "complaint false-assertion loses")

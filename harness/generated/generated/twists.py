@@ -456,6 +456,38 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     # Mistakes, whatever the system does
+    "checks-nothing-after-a-known-line": Twist(
+        {
+            **OWN,
+            "trial": "hunt",
+            "package": "python",
+            "finally": "no",
+            "asserts": "no",
+            "trouble": "yes",
+            "secret": "no",
+        },
+        change=changes.careless("checks-nothing"),
+        prepare=changes.print_a_known_line,
+        weight=1,
+    ),
+    **{
+        f"{name}-beside-a-known-check": Twist(
+            {**limits, "way": "commands", "form": "roles", "trial": "hunt"},
+            change=change,
+            prepare=changes.fail_a_known_check,
+            weight=1,
+        )
+        for name, limits, change in (
+            ("hanging-check", {}, changes.add_a_hanging_check),
+            ("misspelt-state", MEMBERS, changes.misspell_state),
+        )
+    },
+    "stray-command": Twist(
+        {"way": "templates", "form": "roles plain", "consumer": "none"},
+        change=changes.add_a_stray_check,
+        named="not tested: `.*_stray`",
+        weight=1,
+    ),
     "async-setup": Twist(
         {"way": "own", "package": "python"},
         change=changes.careless("async-setup"),

@@ -2,6 +2,7 @@
 //! runs have shown.
 
 mod notices;
+mod parts;
 
 use std::path::Path;
 use std::process::Command;
@@ -69,6 +70,17 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
         Test::new("a_shard_with_a_finding_tries_the_test", a_shard_with_a_finding_tries_the_test),
+        Test::new("commands_that_never_run_are_named", parts::commands_that_never_run_are_named),
+        Test::new(
+            "a_driver_or_an_option_that_never_works_is_not_green",
+            parts::a_driver_or_an_option_that_never_works_is_not_green,
+        ),
+        Test::new("known_findings_hide_no_check", parts::known_findings_hide_no_check),
+        Test::new(
+            "a_final_command_convicts_only_of_a_lasting_outage",
+            parts::a_final_command_convicts_only_of_a_lasting_outage,
+        ),
+        Test::new("an_edited_final_check_is_no_fix", parts::an_edited_final_check_is_no_fix),
         Test::new("workers_doubt_a_blind_test", blindness_reaches_the_merge_of_workers),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
         Test::new("hunts_notice_errors_in_checks", notices::errors_in_checks_are_not_green),
@@ -414,12 +426,8 @@ fn blindness_survives_shards_and_resuming() {
 /// The counter complains in about half of its restarts.
 fn a_shard_with_a_finding_tries_the_test() {
     let project = Project::new("", "nothing");
-    let mut keys: Json = serde_json::from_str(&project.read("target.yaml")).expect("a description");
-    keys["trouble"] = json!(["BROKEN"]);
-    keys["roles"]["db"]["command"] =
-        "mkdir first || [ $(od -An -N1 -tu1 /dev/urandom) -lt 128 ] || echo BROKEN; exec {dir}/counter"
-            .into();
-    project.write("target.yaml", &keys.to_string());
+    let complain = "mkdir first || [ $(od -An -N1 -tu1 /dev/urandom) -lt 128 ] || echo BROKEN";
+    parts::before_start(&project, complain, &[("trouble", json!(["BROKEN"]))]);
     project.write("known.txt", "counter/crash/*");
     project.hunt(1, "--seed 1 --seeds 12 --keep-going --no-shrink --shard 1/1 --store parts");
     project.shows(&project.squall(2, "hunt --merge parts --known known.txt"), "noticed none of the harms");

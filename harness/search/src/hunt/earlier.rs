@@ -278,6 +278,7 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         let sums = own.starts.entry(settings.clone()).or_default();
         *sums = (sums.0 + started, sums.1 + failed);
     }
+    super::parts::add(&mut own.parts, &other.evidence.parts);
     own.otherwise_undecided += other.evidence.otherwise_undecided;
     own.otherwise_unclear = own.otherwise_unclear.take().or(other.evidence.otherwise_unclear.clone());
     own.retried.extend(other.evidence.retried.clone());

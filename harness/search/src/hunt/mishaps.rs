@@ -56,11 +56,15 @@ impl Mishaps {
             known: false,
             topic: None,
         };
-        let mut notices: Vec<Notice> =
-            errors_of_test(history, run).iter().map(|error| notice(error.kind, &error.text, None)).collect();
-        notices.extend(
-            commands_without_result(history).map(|text| notice(NoticeKind::FailedCheck, &text, None)),
-        );
+        let errors = errors_of_test(history, run).into_iter().chain(commands_without_result(history));
+        let mut notices = Vec::from_iter(errors.map(|TestError { kind, name, text }| {
+            let is_violated = run.checks.values().flat_map(|it| &it.anomalies).any(|it| it.kind == name);
+            // Only the user knows whether a known finding is the cause, so this gets a signature to accept.
+            match has_failed && !is_violated && run.liveness.recovered != Some(false) {
+                true => notice(NoticeKind::Unjudged, &text, Some(format!("unjudged/check/{name}"))),
+                false => notice(kind, &text, None),
+            }
+        }));
         notices.extend(Tolerated::all(history).map(|(Note { text, .. }, Tolerated { program, crash })| {
             match crash {
                 Some(signal) => {
@@ -252,8 +256,8 @@ pub(super) fn errors_of_test(history: &History, run: &RunResult) -> Vec<TestErro
     }
 }
 
-/// Sentences on the commands that ran after the recovery and gave no result, for example because they hung.
-fn commands_without_result(history: &History) -> impl Iterator<Item = String> {
+/// The commands that ran after the recovery and gave no result, for example because they hung.
+fn commands_without_result(history: &History) -> impl Iterator<Item = TestError> {
     let results = Property::all(history).map(|(_, it)| it).filter(|_| has_phase(history, "final"));
     let (mut open, mut decided) = (BTreeMap::new(), BTreeSet::new());
     for result in results.filter(|result| [Property::FINAL, Property::EVENTUAL].contains(&result.kind)) {
@@ -272,7 +276,11 @@ fn commands_without_result(history: &History) -> impl Iterator<Item = String> {
     if open.keys().any(|(kind, _)| *kind == Property::EVENTUAL) {
         open.retain(|(kind, name), _| *kind == Property::EVENTUAL && has_hung(name));
     }
-    open.into_iter().map(|((_, name), why)| format!("`{name}` gave no result: {why}"))
+    open.into_iter().map(|((_, name), why)| TestError {
+        kind: NoticeKind::FailedCheck,
+        name: name.to_owned(),
+        text: format!("`{name}` gave no result: {why}"),
+    })
 }
 
 #[cfg(test)]

@@ -32,6 +32,7 @@ pub(crate) mod mishaps;
 mod observed;
 mod opinion;
 mod options;
+mod parts;
 mod pool;
 mod recipe;
 mod record;
@@ -335,6 +336,7 @@ impl<'a> Hunt<'a> {
             keys.filter(|key| before.get(*key) != state.description.get(*key)).map(String::as_str).collect();
         if !before.is_empty() && !changed.is_empty() {
             report.evidence.starts.clear();
+            report.evidence.parts.clear();
             let (keys, runs) = (changed.join("`, `"), counted(report.runs(), "run"));
             warnings.insert(format!("the description has changed in `{keys}` after {runs}; use `--from` to count only runs of the new one"));
         }

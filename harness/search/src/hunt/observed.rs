@@ -15,6 +15,7 @@ use squall_simulated::internal::Waits;
 use super::coverage::Struck;
 use super::features::Features;
 use super::mishaps::Mishaps;
+use super::parts::{self, Parts};
 use crate::run::logs::mix;
 use crate::run::signature::{Symptom, symptoms};
 use crate::run::sometimes::Sometimes;
@@ -25,6 +26,7 @@ pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
     pub assertions: Vec<AssertionRuns>,
     pub sometimes: Sometimes,
+    pub commands: Parts,
     pub mishaps: Mishaps,
     pub reasons: Vec<Reason>,
     /// Whether it has no verdict apart from its new findings, and the unclear failure that is the reason, if one is.
@@ -60,6 +62,7 @@ pub(super) fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Obser
     Observed {
         assertions: super::assertions::of_run(dir, run),
         sometimes: Sometimes::of(dir, run),
+        commands: parts::commands(log, run),
         mishaps: Mishaps::of(log, run),
         features,
         sites,

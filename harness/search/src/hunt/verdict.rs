@@ -12,6 +12,8 @@ use blind::doubt_about_checks;
 
 /// One run in this many may hang, because a busy machine can make a large run look that way.
 const RUNS_PER_HANG: u64 = 50;
+/// Fewer runs of a command, a check or an option may all lack a result by chance.
+const TRIES_OF_A_PART: u64 = 3;
 /// The number of items that a reason names.
 const NAMED: usize = 10;
 /// What hunts without typed reasons have stored for [`Reason::may_be_violation`]. These stay when the messages change.
@@ -44,8 +46,22 @@ pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
     if report.runs() > 0 && report.new_findings().next().is_none() {
         doubts.extend(doubts_about_coverage(report).chain(doubt_about_checks(report)));
         doubts.extend(doubts_past_known(report));
+        // Any other doubt tells better why they had none.
+        if doubts.is_empty() {
+            doubts.extend(about_parts(report));
+        }
     }
     doubts
+}
+
+fn about_parts(report: &HuntReport) -> Option<Doubt> {
+    let enough = TRIES_OF_A_PART.min(report.runs());
+    let never = report.evidence.parts.iter().filter(|(_, runs)| runs.decided == 0 && runs.used >= enough);
+    listing(
+        "parts of the test that gave a result in none of their runs",
+        never.map(|(name, runs)| format!("{name} ({})", counted(runs.used, "run"))),
+        "an example run tells why; repair them, or leave them out",
+    )
 }
 
 /// What remains of the failed runs whose findings were listed as known only after they had run.

@@ -16,6 +16,8 @@ pub struct Evidence {
     pub faults: BTreeMap<String, u64>,
     /// For each `sometimes` of a client program, the runs in which it was true.
     pub sometimes: BTreeMap<String, u64>,
+    /// The commands of templates, the checks and the drawn options of the target, by their names for people.
+    pub parts: BTreeMap<String, PartRuns>,
     /// For a digest of each target, options and size: the simulated runs whose cluster started, and those where it did not.
     pub starts: BTreeMap<String, (u64, u64)>,
     /// The runs that have tested the age in `may_lose`; null if no run's target had one.
@@ -45,6 +47,15 @@ pub struct Evidence {
     pub of_parts: Vec<Doubt>,
     /// What happened since the hunt was started or last resumed.
     pub latest: Execution,
+}
+
+/// The runs of a part of the test.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartRuns {
+    /// Those that have used it.
+    pub used: u64,
+    /// Those in which it had a result.
+    pub decided: u64,
 }
 
 /// One execution of a hunt.
@@ -97,6 +108,15 @@ impl HuntReport {
             .into_iter()
             .chain(is_all_known.then(|| hidden.to_owned()))
             .chain(self.warning_of_power())
+            .chain(self.warning_of_parts())
+    }
+
+    /// Names what a hunt that has passed has never drawn, or too rarely to get a result.
+    fn warning_of_parts(&self) -> Option<String> {
+        let never = self.evidence.parts.iter().filter(|(_, runs)| runs.decided == 0);
+        let names = Vec::from_iter(never.map(|(name, _)| &**name));
+        (!names.is_empty() && self.doubts.is_empty() && self.new_findings().next().is_none())
+            .then(|| format!("not tested: {}; hunt for longer", names.join(", ")))
     }
 
     /// Names the roles that write files and have never lost power. A short hunt of several roles may not get to that.

@@ -22,7 +22,7 @@ use crate::text::{count, counted, cut, inert, inert_lines, percent, seconds, sho
 use chart::chart;
 
 pub use document::{AssertionRuns, Finding, HuntReport, Problem, Sample, Shrinking, Yield};
-pub use evidence::{Doubt, Evidence, Execution};
+pub use evidence::{Doubt, Evidence, Execution, PartRuns};
 pub use github::{annotations, job_summary};
 pub use harms::{Harm, HarmResult, Reaction, TriedTest};
 pub use junit::junit;

@@ -1,5 +1,6 @@
 //! Decides when each test command runs.
 
+mod finals;
 mod steadiness;
 mod template_end;
 
@@ -24,7 +25,7 @@ use super::ledger::Ledger;
 use super::pace::Pace;
 use super::plan::{self, Kind, TestCommand};
 use super::suite::Cause;
-use crate::declared::backlog::{Backlog, Prospect, TOO_EARLY, still_draining};
+use crate::declared::backlog::{Backlog, Prospect, still_draining};
 
 /// The properties that some driver of a template has passed, and that one of its final commands could run.
 const ANY_DRIVER: (&str, &str) = ("template-command", "any driver");
@@ -58,6 +59,7 @@ impl<'a> Driver<'a> {
     /// Chooses the commands, and runs those that come before the faults.
     pub async fn prepare(mut executor: Executor<'a>) -> Result<Self, Error> {
         let test = executor.test;
+        let judge = Judge::new(test, executor.on.recorder.clone());
         let commands = if test.has_templates() {
             let dir =
                 test.templates.as_ref().map_or_else(|| TEMPLATES.to_owned(), |dir| executor.render(dir));
@@ -74,12 +76,12 @@ impl<'a> Driver<'a> {
                     files.push(found);
                 }
             }
+            judge.note_inventory(&plan::Inventory::of(&files, wanted.as_deref()));
             plan::of_template(&dir, files, wanted.as_deref(), &mut executor.seed.key(u64::MAX, 0))?
         } else {
             executor.install_reporters().await?;
             plan::listed(test)
         };
-        let judge = Judge::new(test, executor.on.recorder.clone());
         let ledger = Ledger::new(executor.on.recorder.clone());
         let mut driver = Driver {
             executor,
@@ -412,29 +414,6 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// A final command would convict a system whose probes still wait for the last writes.
-    async fn await_healed(&self, limit: Duration) {
-        self.is_draining.fetch_or(!self.executor.on.await_healed(limit).await, Ordering::Relaxed);
-    }
-
-    async fn once(&self, command: &TestCommand) -> Result<(), Error> {
-        if self.is_draining.load(Ordering::Relaxed) {
-            self.judge.expect(FINALLY, &command.name, TOO_EARLY);
-            return Ok(());
-        }
-        let (traffic, begun) = (TrafficSince::now(&self.executor.on), Instant::now());
-        let Some(execution) = self.alone(command, None).await? else { return Ok(()) };
-        self.ledger.record(&command.name, &execution, true);
-        if execution.ended == Ended::Passed && traffic.is_only_refusals() {
-            self.judge.expect(FINALLY, &command.name, ONLY_REFUSED);
-            return Ok(());
-        } else if execution.ended == Ended::Passed && command.kind == Kind::Eventually {
-            self.judge.note_time(&command.name, begun.elapsed());
-        }
-        self.judge.check(FINALLY, &command.name, &execution, " after recovery");
-        Ok(())
-    }
-
     async fn conclude_listed(&self, limit: Duration) -> Result<(), Error> {
         let mut has_written = false;
         for command in &self.commands {
@@ -443,7 +422,7 @@ impl<'a> Driver<'a> {
             }
             match command.kind {
                 Kind::Eventually => _ = self.until_passed(EVENTUALLY, command, limit).await?,
-                Kind::Finally => self.once(command).await?,
+                Kind::Finally => self.once(command, limit).await?,
                 Kind::Parallel if self.judge.has_passed(&command.name) => {
                     has_written |= self.until_served(command, limit).await?;
                 }

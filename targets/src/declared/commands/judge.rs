@@ -7,16 +7,17 @@ use std::time::Duration;
 use squall_checkers::run::internal::{UNCLEAR, took};
 use squall_engine::described::UNTESTED;
 use squall_engine::recorder::Recorder;
-use squall_facts::notes::Property;
+use squall_facts::notes::{Property, TemplateCommands};
 
 use super::execute::{Ended, Execution};
 use super::failures::{Seen, failed_cases};
+use super::plan::Inventory;
 use super::settings::TestOf;
 use super::suite::{Case, Cause, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
-const DRIVER: &str = "command";
+const DRIVER: &str = Property::DRIVER;
 const UNDER_FAULTS: &str = Property::UNDER_FAULTS;
 pub(super) const AGAIN: &str = Property::REPEATED;
 pub(super) const EVENTUALLY: &str = Property::EVENTUAL;
@@ -70,6 +71,27 @@ impl Judge {
 
     fn tallies(&self) -> MutexGuard<'_, BTreeMap<String, Tally>> {
         self.tallies.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Records what the templates contain, so that a hunt can tell what none of its runs has drawn.
+    pub fn note_inventory(&self, inventory: &Inventory) {
+        let names = inventory.commands.iter().map(String::as_str).collect();
+        let text = format!("commands in the test templates: {}", inventory.commands.len());
+        self.properties.tell(TemplateCommands { names }.note(None, text));
+        for (files, why) in [
+            (
+                &inventory.without_driver,
+                "a run uses one folder, and needs a driver in it; move such commands to a driver",
+            ),
+            (
+                &inventory.without_prefix,
+                "only files with a prefix such as `finally_` run; begin a helper's name with `helper_`",
+            ),
+        ] {
+            if !files.is_empty() {
+                self.properties.warn(format!("{UNTESTED}`{}`, because {why}", files.join("`, `")));
+            }
+        }
     }
 
     pub fn has_passed(&self, name: &str) -> bool {

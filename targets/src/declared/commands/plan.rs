@@ -72,6 +72,41 @@ pub(super) fn listed(test: &TestOf) -> Vec<TestCommand> {
     all
 }
 
+/// The templates that have a driver.
+fn usable(files: &[Found]) -> BTreeSet<&str> {
+    let is_driver = |found: &&Found| is_command(found) && kind(found).is_some_and(Kind::runs_during_faults);
+    files.iter().filter(is_driver).map(|found| &*found.template).collect()
+}
+
+/// The files of the templates that a run may use, as `TEMPLATE/FILE`.
+#[derive(Debug, Default)]
+pub(super) struct Inventory {
+    pub commands: Vec<String>,
+    /// Commands that never run, because their folder has no driver.
+    pub without_driver: Vec<String>,
+    /// Executables beside a driver that are named neither as commands nor as helpers.
+    pub without_prefix: Vec<String>,
+}
+
+impl Inventory {
+    pub fn of(files: &[Found], wanted: Option<&str>) -> Inventory {
+        let (usable, mut all) = (usable(files), Inventory::default());
+        for found in BTreeSet::from_iter(files) {
+            let list = match (is_command(found), usable.contains(&*found.template)) {
+                (_, true) if wanted.is_some_and(|name| name != found.template) => continue,
+                (true, true) => &mut all.commands,
+                (true, false) => &mut all.without_driver,
+                (false, true) if found.is_executable && !found.file.starts_with("helper_") => {
+                    &mut all.without_prefix
+                }
+                (false, _) => continue,
+            };
+            list.push(format!("{}/{}", found.template, found.file));
+        }
+        all
+    }
+}
+
 /// The commands of one template in `dir`: one `first_`, either one singleton or the other drivers, and all `anytime_`.
 /// Those for the end come last, in the order in which they are preferred.
 pub(super) fn of_template(
@@ -84,9 +119,7 @@ pub(super) fn of_template(
     files.sort();
     // Several roles may have a command.
     files.dedup();
-    let is_driver = |found: &&Found| kind(found).is_some_and(Kind::runs_during_faults);
-    let usable: BTreeSet<&str> = files.iter().filter(is_driver).map(|found| &*found.template).collect();
-    let usable = Vec::from_iter(usable);
+    let usable = Vec::from_iter(usable(&files));
     let template = match wanted {
         _ if usable.is_empty() => {
             return Err(Error::Target(format!(

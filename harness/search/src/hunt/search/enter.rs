@@ -21,8 +21,9 @@ use crate::hunt::groups::Example;
 use crate::hunt::mishaps::{self, Mishaps};
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::shared::Work;
-use crate::hunt::{assertions, ledger, retries};
+use crate::hunt::{assertions, ledger, parts, retries};
 use crate::run::logs::mix;
+use crate::run::signature::has_only_lines;
 
 /// A run counts as wasted if each of its findings has been seen this often.
 const SEEN_ENOUGH: u64 = 2;
@@ -77,7 +78,11 @@ impl Search<'_> {
                 self.record.report.warnings.push(warning.clone());
             }
         }
-        if line.outcome == RunOutcome::Pass {
+        // A known line in a log may be in every run, and says nothing of the test's checks.
+        let have_checks_passed = line.outcome == RunOutcome::Fail
+            && has_only_lines(&attempt.run)
+            && !attempt.observed.is_otherwise_undecided;
+        if line.outcome == RunOutcome::Pass || have_checks_passed {
             self.samples.add(&attempt.pick.plan, &attempt.run, attempt.took);
             self.own_row()
                 .into_iter()
@@ -185,6 +190,8 @@ impl Search<'_> {
         for (kind, runs) in &mut evidence.faults {
             *runs += u64::from(is_decided && effective.contains(&**kind));
         }
+        parts::add(&mut evidence.parts, &observed.commands);
+        parts::add(&mut evidence.parts, &parts::checks_and_options(run, &line.choices));
         for (name, was_true) in &observed.sometimes.results {
             *evidence.sometimes.entry(name.clone()).or_default() += u64::from(is_decided && *was_true);
         }

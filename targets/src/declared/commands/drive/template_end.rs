@@ -143,7 +143,7 @@ impl Driver<'_> {
             Some(command) => {
                 self.judge.expect(FINALLY, &command.name, NOT_RUN);
                 self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
-                self.once(command).await?;
+                self.once(command, limit).await?;
             }
             None if all.is_empty() => {}
             None => self.judge.expect(

@@ -1,0 +1,73 @@
+//! Runs a final command. Only its first execution can decide, because it may destroy what it checks.
+
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use squall_engine::Error;
+use squall_engine::described::TrafficSince;
+
+use super::{Driver, ONLY_REFUSED};
+use crate::declared::backlog::TOO_EARLY;
+use crate::declared::commands::execute::{Ended, Execution};
+use crate::declared::commands::judge::FINALLY;
+use crate::declared::commands::plan::{Kind, TestCommand};
+use crate::declared::commands::suite::{Cause, Sign};
+
+/// The first pause after an outage. Each further one doubles the time.
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+
+/// The messages count too, because by default every exit code of a template's command is a wrong answer.
+fn is_outage(execution: &Execution) -> bool {
+    let failures = execution.failures();
+    let names_outages = !failures.is_empty() && failures.iter().all(|it| Sign::of(it) == Sign::Outage);
+    matches!(execution.ended, Ended::Failed(_)) && (execution.cause() == Some(Cause::Outage) || names_outages)
+}
+
+impl Driver<'_> {
+    /// A final command would convict a system whose probes still wait for the last writes.
+    pub(super) async fn await_healed(&self, limit: Duration) {
+        self.is_draining.fetch_or(!self.executor.on.await_healed(limit).await, Ordering::Relaxed);
+    }
+
+    pub(super) async fn once(&self, command: &TestCommand, limit: Duration) -> Result<(), Error> {
+        if self.is_draining.load(Ordering::Relaxed) {
+            self.judge.expect(FINALLY, &command.name, TOO_EARLY);
+            return Ok(());
+        }
+        let (traffic, begun) = (TrafficSince::now(&self.executor.on), Instant::now());
+        let Some(execution) = self.alone(command, None).await? else { return Ok(()) };
+        if is_outage(&execution) && self.executor.on.was_harmed() && self.outage_ends(command, limit).await? {
+            self.ledger.record(&command.name, &execution, false);
+            let why = format!(
+                "the probes had passed, but it met an outage that ended by itself ({}); let `ready` or `healed` send a request, or \
+                 let the command try again",
+                execution.summary()
+            );
+            self.judge.expect(FINALLY, &command.name, &why);
+            return Ok(());
+        }
+        self.ledger.record(&command.name, &execution, true);
+        if execution.ended == Ended::Passed && traffic.is_only_refusals() {
+            self.judge.expect(FINALLY, &command.name, ONLY_REFUSED);
+            return Ok(());
+        } else if execution.ended == Ended::Passed && command.kind == Kind::Eventually {
+            self.judge.note_time(&command.name, begun.elapsed());
+        }
+        self.judge.check(FINALLY, &command.name, &execution, " after recovery");
+        Ok(())
+    }
+
+    /// Whether a command is served within `limit`, as it is by a system that opens its port before it has loaded its data.
+    async fn outage_ends(&self, command: &TestCommand, limit: Duration) -> Result<bool, Error> {
+        let begun = Instant::now();
+        while let Some(left) = limit.checked_sub(begun.elapsed()).filter(|left| !left.is_zero()) {
+            let pause = begun.elapsed().max(FIRST_PAUSE).min(left);
+            _ = tokio::time::timeout(pause, self.executor.on.stop.stopped()).await;
+            let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
+            if !is_outage(&execution) && execution.ended != Ended::TimedOut {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}

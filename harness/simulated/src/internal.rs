@@ -87,3 +87,8 @@ pub fn set_node_variables(controls: &mut Controls, variables: Vec<(String, Strin
 pub fn use_own_addresses(controls: &mut Controls, own_addresses: bool) {
     controls.own_addresses = own_addresses;
 }
+
+/// Whether the clients' host has read this file of a run, and no node.
+pub fn is_only_of_clients(inputs: &Inputs, path: &str) -> bool {
+    inputs.only_of_clients.contains(path)
+}

@@ -5,7 +5,9 @@ use std::path::Path;
 
 use squall_campaign::internal::{description_changes, is_final_check, weakened_key};
 use squall_reports::text::inert;
-use squall_simulated::internal::{Differences, Listings, Machine, hardware_random, real_counter};
+use squall_simulated::internal::{
+    Differences, Listings, Machine, hardware_random, is_only_of_clients, real_counter,
+};
 use squall_simulated::{Gaps, Inputs, Summary, calls};
 
 /// How many differences are named.
@@ -22,6 +24,8 @@ pub(super) struct Comparison {
     pub changes: Option<Vec<String>>,
     /// A key of the description or a file that has changed, and may now check less.
     pub weakened: Option<String>,
+    /// Whether no node reads any of the changed files.
+    pub is_only_of_clients: bool,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
     /// Why programs may run other code on this machine than in the stored run.
@@ -48,11 +52,13 @@ impl Comparison {
             }
         };
         let keys = description_changes(stored, again);
+        let edits = inputs.as_ref().filter(|_| keys.is_empty()).map(edited).unwrap_or_default();
         Some(Comparison {
             same: before == now,
             weakened: weakened_key(stored, again)
                 .map(|key| format!("the description's `{key}`"))
-                .or_else(|| only_changed_check(stored, inputs.as_ref().filter(|_| keys.is_empty())?)),
+                .or_else(|| only_changed_check(stored, &edits)),
+            is_only_of_clients: !edits.is_empty() && edits.iter().all(|it| !it.is_on_nodes),
             text,
             changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs
@@ -117,14 +123,27 @@ impl Comparison {
     }
 }
 
+/// The files that a later run has read with other content. One that is only new, such as a tool that a script now calls, is no edit.
+fn edited((before, now): &(Inputs, Inputs)) -> Vec<Edit<'_>> {
+    fn name(path: &str) -> &str {
+        path.rsplit('/').next().unwrap_or(path)
+    }
+    let (names, known): (BTreeSet<_>, BTreeSet<_>) =
+        before.files.iter().map(|(path, it)| (name(path), it)).unzip();
+    let changed = now.files.iter().filter(|(path, it)| !known.contains(it) && names.contains(name(path)));
+    changed.map(|(path, _)| Edit { name: name(path), is_on_nodes: !is_only_of_clients(now, path) }).collect()
+}
+
+struct Edit<'a> {
+    name: &'a str,
+    is_on_nodes: bool,
+}
+
 /// A final check that has changed, if only such files have.
-fn only_changed_check(stored: &Path, (before, now): &(Inputs, Inputs)) -> Option<String> {
-    let name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
-    let known = BTreeSet::from_iter(before.files.values());
-    let changed =
-        Vec::from_iter(now.files.iter().filter(|(_, it)| !known.contains(it)).map(|(path, _)| name(path)));
-    let first = changed.first().filter(|_| changed.iter().all(|file| is_final_check(stored, file)))?;
-    Some(format!("only the check `{}`", inert(first)))
+fn only_changed_check(stored: &Path, edits: &[Edit<'_>]) -> Option<String> {
+    let first =
+        edits.first().filter(|_| edits.iter().all(|it| is_final_check(stored, it.name, it.is_on_nodes)))?;
+    Some(format!("only the check `{}`", inert(first.name)))
 }
 
 fn other_machine(stored: &Path) -> Option<String> {

@@ -22,6 +22,9 @@ const TIME: Duration = Duration::from_secs(300);
 /// The same if they cannot show that the failure is gone, but only that it is not.
 const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
 
+/// A client may hold both the code under test and its checks.
+const ONLY_CLIENTS: &str =
+    "warning: only files of the test's clients have changed; that is no fix if they now check less";
 const SAME_FAULTS: &str = "if the system need not survive such a run, add --same-faults";
 
 impl Replay<'_> {
@@ -209,6 +212,9 @@ impl Replay<'_> {
             (!search.shows_gone()).then_some(chance)
         };
         Ok(match (other, doubt) {
+            (None, None) if self.comparison.as_ref().is_some_and(|it| it.is_only_of_clients) => {
+                (Conclusion::Gone, format!("the failure is gone: {evidence}\n{ONLY_CLIENTS}"))
+            }
             (None, None) => (Conclusion::Gone, format!("the failure is gone: {evidence}")),
             (None, Some(doubt)) => (Conclusion::CannotTell, format!("cannot tell: {evidence}, but {doubt}")),
             (Some(command), doubt) => {

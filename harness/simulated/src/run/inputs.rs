@@ -31,6 +31,9 @@ pub struct Inputs {
     pub squall: String,
     /// The digest of every other file, by path. squall is among them if a node runs it.
     pub files: BTreeMap<String, String>,
+    /// Those of `files` that only the clients' host has read.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) only_of_clients: BTreeSet<String>,
     /// The `PATH` of its programs.
     #[serde(default)]
     pub(crate) path: String,
@@ -84,7 +87,8 @@ pub(super) struct Recorder {
     dir: PathBuf,
     inputs: Inputs,
     squall: Option<Version>,
-    seen: BTreeSet<Version>,
+    /// Each file, with whether a node has read it.
+    seen: BTreeSet<(Version, bool)>,
     /// Whether programs can use instructions that no seed controls.
     pub is_exposed: bool,
 }
@@ -114,30 +118,30 @@ impl Recorder {
     pub fn started(&mut self, pid: u32, on_node: bool) {
         let exe = PathBuf::from(format!("/proc/{pid}/exe"));
         if on_node || !std::fs::metadata(&exe).is_ok_and(|about| self.is_squall(&about)) {
-            self.follow(&exe);
+            self.follow(&exe, on_node);
         }
         let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).unwrap_or_default();
         let own = std::fs::read_link(exe).ok();
         let paths: BTreeSet<&Path> =
             maps.lines().filter_map(|line| Some(Path::new(&line[line.find('/')?..]))).collect();
         for path in paths.into_iter().filter(|path| Some(*path) != own.as_deref()) {
-            self.add(path, path);
+            self.add(path, path, on_node);
         }
     }
 
     /// Records a file that a process has opened.
-    pub fn opened(&mut self, pid: u32, descriptor: i64) {
-        self.follow(Path::new(&format!("/proc/{pid}/fd/{descriptor}")));
+    pub fn opened(&mut self, pid: u32, descriptor: i64, on_node: bool) {
+        self.follow(Path::new(&format!("/proc/{pid}/fd/{descriptor}")), on_node);
     }
 
-    fn follow(&mut self, link: &Path) {
+    fn follow(&mut self, link: &Path, on_node: bool) {
         if let Ok(path) = std::fs::read_link(link) {
-            self.add(&path, link);
+            self.add(&path, link, on_node);
         }
     }
 
     /// Records the file called `path`, which can be opened as `through`.
-    fn add(&mut self, path: &Path, through: &Path) {
+    fn add(&mut self, path: &Path, through: &Path, on_node: bool) {
         // Projects may lie in /dev/shm, which holds ordinary files.
         let simulated = ["/proc", "/sys", "/dev"].iter().any(|folder| path.starts_with(folder))
             && !path.starts_with("/dev/shm");
@@ -153,11 +157,16 @@ impl Recorder {
         let Some(about) = std::fs::metadata(through).ok().filter(|it| it.is_file() && it.nlink() > 0) else {
             return;
         };
-        if self.seen.insert(version(&about))
+        if self.seen.insert((version(&about), on_node))
             && let Some(digest) = if self.is_squall(&about) { own_digest() } else { digest(through, &about) }
         {
             let name = path.to_string_lossy().into_owned();
             let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
+            if on_node {
+                self.inputs.only_of_clients.remove(&name);
+            } else if is_new {
+                self.inputs.only_of_clients.insert(name.clone());
+            }
             if is_new && self.is_exposed && !self.is_squall(&about) && is_uncontrolled(&path, through, &about)
             {
                 match UNCONTROLLED {
@@ -174,7 +183,7 @@ impl Recorder {
             Ok(about) if about.is_dir() => {
                 path.read_dir().into_iter().flatten().flatten().for_each(|entry| self.add_all(&entry.path()));
             }
-            Ok(about) if about.is_file() => self.add(path, path),
+            Ok(about) if about.is_file() => self.add(path, path, true),
             _ => {}
         }
     }

@@ -333,7 +333,7 @@ impl Monitor {
         if let Some(inputs) =
             self.inputs.as_mut().filter(|_| Watch::loads(call, result) && !self.visitor.has_command())
         {
-            inputs.opened(process.real, result);
+            inputs.opened(process.real, result, process.host != HARNESS);
         }
         if self.trace_level == TraceLevel::Everything && kernel.has_written(call, result) {
             self.past.witness.written(kernel, call, &self.dir);

@@ -518,6 +518,10 @@ async fn greet(stdin: &mut Sender, lines: &mut Lines, hello: &[u8]) -> Result<An
     let answer = parse(line).map_err(Heard::Nonsense)?;
     match (answer.kind, answer.protocol) {
         (Kind::Hello, Some(PROTOCOL)) => Ok(answer),
+        (Kind::Error, _) => Err(Heard::Nonsense(format!(
+            "has an error in its own code:\n{}",
+            answer.error.unwrap_or_default().trim_end()
+        ))),
         (Kind::Hello, Some(other)) => Err(Heard::Nonsense(format!(
             "speaks version {other} of the protocol; this is version {PROTOCOL}"
         ))),

@@ -264,6 +264,7 @@ impl Check for Invariants {
             }
             suspected.across_nodes(trusted, &kinds);
         }
+        suspected.violations.retain(|kind, _| !found.violations.contains_key(kind));
         let unnamed = states.iter().filter_map(|state| state.unnamed);
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
 
@@ -276,7 +277,10 @@ impl Check for Invariants {
             anomaly(history, NAME, kind, "", text, note)
         });
         let anomalies = Vec::from_iter(anomalies);
-        let (gaps, warnings) = gaps::of(&sources, &states, &reports(StateMissing::all(history)), &kinds);
+        let (gaps, mut warnings) = gaps::of(&sources, &states, &reports(StateMissing::all(history)), &kinds);
+        // A violation outranks the gaps in the verdict, and may be a known one.
+        let outranked = gaps.iter().filter(|_| !anomalies.is_empty());
+        warnings.extend(outranked.map(|gap| format!("other violations may be hidden: {gap}")));
         let apart = suspected.violations.into_values().next().map(|(text, _)| {
             format!(
                 "{text} If their roles are one cluster, give their `state` the same `cluster: NAME`, and otherwise \

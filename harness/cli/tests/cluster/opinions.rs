@@ -81,6 +81,15 @@ pub fn tests() -> Vec<Test> {
             parts::a_final_command_convicts_only_of_a_lasting_outage,
         ),
         Test::new("an_edited_final_check_is_no_fix", parts::an_edited_final_check_is_no_fix),
+        Test::new("a_check_below_main_is_refused", parts::a_check_below_main_is_refused),
+        Test::new(
+            "a_known_invariant_passes_and_hides_no_source",
+            parts::a_known_invariant_passes_and_hides_no_source,
+        ),
+        Test::new(
+            "a_verifier_cannot_swallow_a_segmentation_fault",
+            parts::a_verifier_cannot_swallow_a_segmentation_fault,
+        ),
         Test::new("workers_doubt_a_blind_test", blindness_reaches_the_merge_of_workers),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
         Test::new("hunts_notice_errors_in_checks", notices::errors_in_checks_are_not_green),

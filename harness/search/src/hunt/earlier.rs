@@ -279,6 +279,7 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         *sums = (sums.0 + started, sums.1 + failed);
     }
     super::parts::add(&mut own.parts, &other.evidence.parts);
+    own.owes_harms |= other.evidence.owes_harms && other.worker().is_none();
     own.otherwise_undecided += other.evidence.otherwise_undecided;
     own.otherwise_unclear = own.otherwise_unclear.take().or(other.evidence.otherwise_unclear.clone());
     own.retried.extend(other.evidence.retried.clone());

@@ -10,6 +10,8 @@ use squall_history::History;
 use squall_reports::hunt::PartRuns;
 use squall_reports::{RunOutcome, RunResult};
 
+use crate::run::sometimes::Sometimes;
+
 /// The parts, by their names for people.
 pub(super) type Parts = BTreeMap<String, PartRuns>;
 
@@ -41,16 +43,19 @@ pub(super) fn commands(history: &History, run: &RunResult) -> Parts {
 }
 
 /// The checks of a run, and the options of the target among its `choices`.
-pub(super) fn checks_and_options(run: &RunResult, choices: &BTreeMap<String, String>) -> Parts {
-    // `vacuity` judges the run, not the system.
+pub(super) fn checks_and_options(
+    run: &RunResult,
+    sometimes: &Sometimes,
+    choices: &BTreeMap<String, String>,
+) -> Parts {
+    // `vacuity` judges the run, not the system. A `sometimes` need only be true in some run of the hunt.
     let checks = run.checks.iter().filter(|(name, _)| is_complete(run) && *name != "vacuity");
     let checks = checks.map(|(name, check)| {
-        (
-            format!("the check `{name}`"),
-            used(check.valid != Valid::Unknown || run.outcome == RunOutcome::Pass),
-        )
+        let is_decided = check.valid != Valid::Unknown || name == "properties" && sometimes.have_others_held;
+        (format!("the check `{name}`"), used(is_decided || run.outcome == RunOutcome::Pass))
     });
-    let has_verdict = matches!(run.outcome, RunOutcome::Pass | RunOutcome::Fail);
+    let has_verdict = matches!(run.outcome, RunOutcome::Pass | RunOutcome::Fail)
+        && checks.clone().all(|(_, runs)| runs.decided > 0);
     let options = choices.iter().filter_map(|(choice, value)| {
         Some((format!("the option `{}: {value}`", choice.strip_prefix("target.")?), used(has_verdict)))
     });

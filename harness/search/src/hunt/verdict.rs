@@ -14,6 +14,8 @@ use blind::doubt_about_checks;
 const RUNS_PER_HANG: u64 = 50;
 /// Fewer runs of a command, a check or an option may all lack a result by chance.
 const TRIES_OF_A_PART: u64 = 3;
+const NO_HARMS: &str =
+    "no hunt has tried whether the test can fail; give one of them `--known` too, and merge again";
 /// The number of items that a reason names.
 const NAMED: usize = 10;
 /// What hunts without typed reasons have stored for [`Reason::may_be_violation`]. These stay when the messages change.
@@ -68,10 +70,13 @@ fn about_parts(report: &HuntReport) -> Option<Doubt> {
 fn doubts_past_known(report: &HuntReport) -> impl Iterator<Item = Doubt> {
     let ([decided, unknown, broke], open) = (report.verdicts(), report.evidence.otherwise_undecided);
     let few = too_few([decided.saturating_sub(open), unknown + open, broke], " apart from known findings");
+    let lacks_harms =
+        report.evidence.owes_harms && report.evidence.tests.is_empty() && !report.merged.is_empty();
     let unclear = report.evidence.otherwise_unclear.iter();
     unclear
         .map(|why| Doubt::untested(format!("a failure may be a finding: apart from known findings, {why}")))
         .chain(few.filter(|_| open > 0))
+        .chain(lacks_harms.then(|| Doubt::untested(NO_HARMS)))
 }
 
 /// The runs whose cluster should have started. Settings that a hunt has drawn may be impossible, but not if other runs have started with them.

@@ -24,6 +24,8 @@ pub struct Evidence {
     pub age_tested: Option<u64>,
     /// For each target, whether its test can fail.
     pub tests: BTreeMap<String, TriedTest>,
+    /// Whether that was left untried because of a finding, which a merge may list as known.
+    pub owes_harms: bool,
     /// The runs that were stopped because they did not end.
     pub hung: u64,
     /// The real time that those runs took.

@@ -216,9 +216,13 @@ impl<'a> Crashes<'a> {
         node: usize,
         names: &mut BTreeSet<String>,
     ) -> Result<Outcome, Error> {
-        let execution = self.verify(node).await?;
+        let mut execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
-            return Ok(Outcome::Passed);
+            // A script may go on after the store has crashed in it.
+            let Some(bug) = collapse::bug(&execution, &self.usual_reports()) else {
+                return Ok(Outcome::Passed);
+            };
+            execution.how = format!("exit code 0, but {bug}");
         }
         let after = match trial.crash {
             Crash::DiskError => "a disk error",

@@ -13,12 +13,18 @@ use crate::declared::excerpt::one_line;
 /// Where Antithesis looks for templates.
 pub(in crate::declared) const TEMPLATES: &str = "/opt/antithesis/test/v1";
 
-/// A file directly in a template's folder, or a link to one.
+/// A file directly in a template's folder, or a link to one. For one at another depth, `template` is its folder with a slash at the end.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(in crate::declared) struct Found {
     pub template: String,
     pub file: String,
     pub is_executable: bool,
+}
+
+impl Found {
+    pub fn is_in_template(&self) -> bool {
+        !self.template.ends_with('/')
+    }
 }
 
 /// The files of the templates in an image, if it has their folder.
@@ -43,14 +49,14 @@ pub(in crate::declared) fn files_in_image(image: &Image) -> Option<Vec<Found>> {
     Some(all)
 }
 
-/// The files `dir/*/*` of the role of `node`.
+/// The files `dir/*/*` of the role of `node`, and those a level above and below that may be misplaced commands.
 pub(super) async fn files_of_templates(
     executor: &Executor<'_>,
     node: usize,
     dir: &str,
 ) -> Result<Vec<Found>, Error> {
     const LIST: &str = r#"CDPATH= cd -- "$1" || exit
-        for f in */*; do
+        for f in *_* */* */*/*_*; do
             if [ -d "$f" ] || { [ ! -e "$f" ] && [ ! -h "$f" ]; }; then continue; fi
             if [ -x "$f" ]; then printf 'x/%s\0' "$f"; else printf 'n/%s\0' "$f"; fi
         done"#;
@@ -71,8 +77,9 @@ pub(super) async fn files_of_templates(
     }
     let found = |entry: &str| {
         let (mode, path) = entry.split_once('/')?;
-        let (template, file) = path.split_once('/')?;
-        Some(Found { template: template.to_owned(), file: file.to_owned(), is_executable: mode == "x" })
+        let (folder, file) = path.rsplit_once('/').unwrap_or((".", path));
+        let template = if path.matches('/').count() == 1 { folder.to_owned() } else { format!("{folder}/") };
+        Some(Found { template, file: file.to_owned(), is_executable: mode == "x" })
     };
     Ok(String::from_utf8_lossy(&output.stdout).split('\0').filter_map(found).collect())
 }

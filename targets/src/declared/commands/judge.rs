@@ -79,10 +79,7 @@ impl Judge {
         let text = format!("commands in the test templates: {}", inventory.commands.len());
         self.properties.tell(TemplateCommands { names }.note(None, text));
         for (files, why) in [
-            (
-                &inventory.without_driver,
-                "a run uses one folder, and needs a driver in it; move such commands to a driver",
-            ),
+            (&inventory.without_driver, "only commands in `TEMPLATE/` beside a driver run; move them there"),
             (
                 &inventory.without_prefix,
                 "only files with a prefix such as `finally_` run; begin a helper's name with `helper_`",

@@ -45,7 +45,7 @@ fn kind(found: &Found) -> Option<Kind> {
 
 /// Whether a file of a template is a command, and not a helper.
 pub(super) fn is_command(found: &Found) -> bool {
-    kind(found).is_some() && !found.template.starts_with("helper_")
+    kind(found).is_some() && found.is_in_template() && !found.template.starts_with("helper_")
 }
 
 /// A command of the test.
@@ -82,9 +82,9 @@ fn usable(files: &[Found]) -> BTreeSet<&str> {
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
     pub commands: Vec<String>,
-    /// Commands that never run, because their folder has no driver.
+    /// Commands that never run, because their folder has no driver or is at another depth.
     pub without_driver: Vec<String>,
-    /// Executables beside a driver that are named neither as commands nor as helpers.
+    /// Executables that are named neither as commands nor as helpers.
     pub without_prefix: Vec<String>,
 }
 
@@ -92,16 +92,16 @@ impl Inventory {
     pub fn of(files: &[Found], wanted: Option<&str>) -> Inventory {
         let (usable, mut all) = (usable(files), Inventory::default());
         for found in BTreeSet::from_iter(files) {
-            let list = match (is_command(found), usable.contains(&*found.template)) {
+            let name = format!("{}/{}", found.template.trim_end_matches('/'), found.file);
+            let list = match (kind(found), usable.contains(&*found.template)) {
+                _ if name.split('/').any(|it| it.starts_with("helper_")) => continue,
                 (_, true) if wanted.is_some_and(|name| name != found.template) => continue,
-                (true, true) => &mut all.commands,
-                (true, false) => &mut all.without_driver,
-                (false, true) if found.is_executable && !found.file.starts_with("helper_") => {
-                    &mut all.without_prefix
-                }
-                (false, _) => continue,
+                (Some(_), true) => &mut all.commands,
+                (Some(_), false) if found.is_executable || found.is_in_template() => &mut all.without_driver,
+                (None, _) if found.is_executable && found.is_in_template() => &mut all.without_prefix,
+                _ => continue,
             };
-            list.push(format!("{}/{}", found.template, found.file));
+            list.push(name);
         }
         all
     }

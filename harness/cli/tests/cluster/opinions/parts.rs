@@ -36,10 +36,16 @@ pub fn commands_that_never_run_are_named() {
         "a/final_typo",
         "a/helper_h",
         "b/finally_alone",
+        "a/below/finally_deep",
+        "finally_top",
     ];
     let project = templates(&names.map(|name| (name, CONNECT)));
     let done = project.hunt(0, "--seeds 1 --no-harms");
-    for named in ["`a/final_typo`, because", "`b/finally_alone`, because", "the command `a/finally_"] {
+    for named in [
+        "`a/final_typo`, because",
+        "`./finally_top`, `a/below/finally_deep`, `b/finally_alone`, because",
+        "the command `a/finally_",
+    ] {
         assert!(done.stderr.contains(&format!("not tested: {named}")), "{named}: {}", done.stderr);
     }
     assert_eq!(done.stderr.matches("the command `").count(), 1, "{}", done.stderr);
@@ -85,12 +91,20 @@ pub fn known_findings_hide_no_check() {
         before_start(&project, "echo BROKEN", &[("trouble", json!(["BROKEN"]))]);
         project.write("known.txt", "counter/crash/*");
         assert_eq!(project.hunt(code, FLAGS).stderr.contains("noticed none of the harms"), code == 2);
+        project.hunt(1, "--seeds 1 --no-shrink --store unlisted");
+        project.shows(
+            &project.squall(2, "hunt --merge unlisted --known known.txt"),
+            "no hunt has tried whether",
+        );
     }
 }
 
 pub fn a_final_command_convicts_only_of_a_lasting_outage() {
-    for (tries, code, says) in [(2, 2, "an outage that ended by itself"), (99, 1, "after recovery")] {
-        let check = format!("echo >> tries; [ $(wc -l < tries) -gt {tries} ] || ! echo HTTP 503");
+    for (tries, exit, code, says) in
+        [(2, 1, 2, "an outage that ended by itself"), (99, 1, 1, "after recovery"), (2, 3, 1, "exit code 3")]
+    {
+        let check =
+            format!("echo >> tries; [ $(wc -l < tries) -gt {tries} ] || {{ echo HTTP 503; exit {exit}; }}");
         let project = templates(&[("a/parallel_driver_p", CONNECT), ("a/finally_f", &check)]);
         let done = project.squall(code, "run campaign.yaml --provider simulated");
         assert!(done.json.to_string().contains(says), "{}", done.json);
@@ -104,8 +118,39 @@ pub fn an_edited_final_check_is_no_fix() {
     project.squall(1, "run campaign.yaml --provider simulated --store found");
     project.squall(1, "replay found/latest --nearby 8");
     let verify = |code| project.squall(code, "replay found/latest --nearby 8 --same-faults").json.to_string();
-    project.write("check.sh", "cat answer");
+    project.write("check.sh", "grep . answer");
     assert!(verify(2).contains("only the check `check.sh` has changed"));
     project.write("answer", "0");
-    assert!(verify(0).contains("the failure is gone"));
+    assert!(verify(0).contains("only files of the test's clients have changed"));
+}
+
+pub fn a_check_below_main_is_refused() {
+    let project = Project::new("", "both");
+    project.write(
+        "workload.py",
+        &(project.read("workload.py") + "@squall.final\ndef late(node, history): pass\n"),
+    );
+    let done = project.squall(255, "run campaign.yaml --provider simulated");
+    assert!(done.json.to_string().contains("move `squall.main()` below it"), "{}", done.json);
+}
+
+pub fn a_known_invariant_passes_and_hides_no_source() {
+    let sources =
+        json!([{"log": r"(?P<role>leader) in term (?P<term>\d+)"}, {"log": r"comitted (?P<commit>\d+)"}]);
+    let project = Project::with("", json!({"roles": {"db": {"count": 2, "state": sources}}}));
+    before_start(&project, "echo leader in term 1", &[]);
+    project.write("known.txt", "counter/invariants/two-leaders*");
+    project.shows(&project.hunt(0, "--seeds 1 --known known.txt"), "other violations may be hidden");
+}
+
+pub fn a_verifier_cannot_swallow_a_segmentation_fault() {
+    let project = Project::with("", json!({}));
+    let test = json!({
+        "write": "echo 1 > count; echo 1",
+        "verify": "if [ -e count ] && [ ! -s count ]; then sh -c 'kill -SEGV $$'; fi; ! read line || grep 1 count",
+        "crashes": ["kill"],
+    });
+    project.write("target.yaml", &json!({"name": "store", "test": test}).to_string());
+    let done = project.squall(1, "run target.yaml");
+    assert!(done.json.to_string().contains("exit code 0, but it printed"), "{}", done.json);
 }

@@ -8,6 +8,7 @@ mod reaction;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_cluster::Capability;
 use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
@@ -42,6 +43,20 @@ pub(super) struct Samples {
 impl Samples {
     pub fn targets(&self) -> BTreeSet<String> {
         self.plans.keys().cloned().collect()
+    }
+
+    /// Whether a test of the user's has passed, and none of its checks has a finding, so that only harms can show that it may fail.
+    pub fn has_unproven_test(&self, registry: &Registry, report: &HuntReport) -> anyhow::Result<bool> {
+        let mut has_own_test = false;
+        for plan in self.plans.values().flatten().filter(|plan| plan.workload.name != HEALTH) {
+            let checks = OwnChecks::of(registry, plan)?;
+            if report.findings.iter().any(|finding| finding.runs > 0 && checks.has(&finding.check)) {
+                return Ok(false);
+            }
+            let target = registry.make_target(&plan.target.name, &plan.target.options)?;
+            has_own_test |= target.described().is_some() && !tries_crash_states(&*target);
+        }
+        Ok(has_own_test)
     }
 
     pub fn add(&mut self, plan: &RunPlan, run: &RunResult, took: Duration) {

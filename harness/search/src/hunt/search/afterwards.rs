@@ -43,6 +43,9 @@ impl Search<'_> {
         let is_lone_shard = self.options.shard.is_some() && self.options.share.is_none();
         let has_failed = report.new_findings().next().is_some() && !is_lone_shard
             || report.evidence.latest.ended_early.is_some();
+        self.record.report.evidence.owes_harms = self.options.harms
+            && has_failed
+            && self.samples.has_unproven_test(self.shared.registry, report)?;
         if !self.options.harms {
             // Those from before `--resume` would keep their doubt.
             self.record.report.harms.clear();

@@ -191,7 +191,7 @@ impl Search<'_> {
             *runs += u64::from(is_decided && effective.contains(&**kind));
         }
         parts::add(&mut evidence.parts, &observed.commands);
-        parts::add(&mut evidence.parts, &parts::checks_and_options(run, &line.choices));
+        parts::add(&mut evidence.parts, &parts::checks_and_options(run, &observed.sometimes, &line.choices));
         for (name, was_true) in &observed.sometimes.results {
             *evidence.sometimes.entry(name.clone()).or_default() += u64::from(is_decided && *was_true);
         }

@@ -16,13 +16,6 @@ use crate::declared::commands::suite::{Cause, Sign};
 /// The first pause after an outage. Each further one doubles the time.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 
-/// The messages count too, because by default every exit code of a template's command is a wrong answer.
-fn is_outage(execution: &Execution) -> bool {
-    let failures = execution.failures();
-    let names_outages = !failures.is_empty() && failures.iter().all(|it| Sign::of(it) == Sign::Outage);
-    matches!(execution.ended, Ended::Failed(_)) && (execution.cause() == Some(Cause::Outage) || names_outages)
-}
-
 impl Driver<'_> {
     /// A final command would convict a system whose probes still wait for the last writes.
     pub(super) async fn await_healed(&self, limit: Duration) {
@@ -36,12 +29,16 @@ impl Driver<'_> {
         }
         let (traffic, begun) = (TrafficSince::now(&self.executor.on), Instant::now());
         let Some(execution) = self.alone(command, None).await? else { return Ok(()) };
-        if is_outage(&execution) && self.executor.on.was_harmed() && self.outage_ends(command, limit).await? {
+        if self.is_outage(&execution)
+            && self.executor.on.was_harmed()
+            && let Some(later) = self.after_outage(command, limit).await?
+        {
             self.ledger.record(&command.name, &execution, false);
             let why = format!(
-                "the probes had passed, but it met an outage that ended by itself ({}); let `ready` or `healed` send a request, or \
-                 let the command try again",
-                execution.summary()
+                "the probes had passed, but it met an outage that ended by itself ({}; later {}); let `ready` or `healed` send a \
+                 request, or let the command try again",
+                execution.summary(),
+                later.summary()
             );
             self.judge.expect(FINALLY, &command.name, &why);
             return Ok(());
@@ -57,17 +54,29 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Whether a command is served within `limit`, as it is by a system that opens its port before it has loaded its data.
-    async fn outage_ends(&self, command: &TestCommand, limit: Duration) -> Result<bool, Error> {
+    /// The messages decide unless the failure is a wrong answer. A template's default, that every exit code is one, yields to them.
+    fn is_outage(&self, execution: &Execution) -> bool {
+        let (test, failures) = (self.executor.test, execution.failures());
+        let is_default = test.has_templates() && test.violations.is_none() && test.wrong_answer.is_empty();
+        matches!(execution.ended, Ended::Failed(_))
+            && match execution.cause() {
+                Some(Cause::Outage) => true,
+                Some(Cause::WrongAnswer) if !is_default => false,
+                _ => !failures.is_empty() && failures.iter().all(|it| Sign::of(it) == Sign::Outage),
+            }
+    }
+
+    /// The first execution that is served within `limit`, as by a system that opens its port before it has loaded its data.
+    async fn after_outage(&self, command: &TestCommand, limit: Duration) -> Result<Option<Execution>, Error> {
         let begun = Instant::now();
         while let Some(left) = limit.checked_sub(begun.elapsed()).filter(|left| !left.is_zero()) {
             let pause = begun.elapsed().max(FIRST_PAUSE).min(left);
             _ = tokio::time::timeout(pause, self.executor.on.stop.stopped()).await;
             let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
-            if !is_outage(&execution) && execution.ended != Ended::TimedOut {
-                return Ok(true);
+            if !self.is_outage(&execution) && execution.ended != Ended::TimedOut {
+                return Ok(Some(execution));
             }
         }
-        Ok(false)
+        Ok(None)
     }
 }

@@ -20,6 +20,7 @@ from ._errors import (
     note_own_source,
 )
 from ._history import History, Op, history_of
+from ._late import refuse_late_definitions
 from ._strays import Strays
 from ._workload import Draw, Node, options, registry
 
@@ -280,24 +281,8 @@ def _answer_of_eventually(name: str, result: object) -> object:
     )
 
 
-def _refuse_late_definitions() -> None:
-    """`main` never returns, so a check below its call would silently be missing."""
-    frame = sys._getframe()
-    while frame.f_back and frame.f_code.co_name != "<module>":
-        frame = frame.f_back
-    try:
-        with open(frame.f_code.co_filename, "rb") as source:
-            lines = source.read().splitlines()
-    except OSError:
-        return
-    for number, line in enumerate(lines, 1):
-        if number > frame.f_lineno and line.startswith(b"@squall."):
-            place = f"{frame.f_code.co_filename}:{number}"
-            raise ValueError(f"{place} never runs; move `squall.main()` below it")
-
-
 def _hello(request: Message) -> Message:
-    _refuse_late_definitions()
+    refuse_late_definitions()
     # Only a client can have too many: a test may define a model for each `check`.
     for name in registry.singles:
         if registry.singles.count(name) > 1:

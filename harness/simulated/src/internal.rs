@@ -88,7 +88,7 @@ pub fn use_own_addresses(controls: &mut Controls, own_addresses: bool) {
     controls.own_addresses = own_addresses;
 }
 
-/// Whether the clients' host has read this file of a run, and no node.
-pub fn is_only_of_clients(inputs: &Inputs, path: &str) -> bool {
-    inputs.only_of_clients.contains(path)
+/// Whether only clients, probes or commands have read this file of a run.
+pub fn is_only_of_test(inputs: &Inputs, path: &str) -> bool {
+    inputs.only_of_test.contains(path)
 }

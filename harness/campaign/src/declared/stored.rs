@@ -162,18 +162,24 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
 
 /// Whether a file of this name is a final check of the stored system, and is used for nothing else. Other files of a test may hold the
 /// code under test, such as a client library.
-pub fn is_final_check(run: &Path, file: &str, is_read_on_nodes: bool) -> bool {
+pub fn is_final_check(run: &Path, file: &str) -> bool {
     let Some(mut system) = read(run) else { return false };
-    // With `on`, the checks run on nodes too.
-    let is_of_program = is_read_on_nodes && system["test"]["on"].is_null();
-    let names = |json: &Json| {
-        json.to_string().split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).any(|word| word == file)
-    };
     let is_check = ["eventually", "finally"].map(|key| {
         let commands = system.pointer_mut(&format!("/test/{key}")).map(Json::take);
-        commands.is_some_and(|it| names(&it) && !is_of_program) || file.starts_with(&format!("{key}_"))
+        commands.is_some_and(|it| names_file(&it, file)) || file.starts_with(&format!("{key}_"))
     });
-    is_check.contains(&true) && !names(&system)
+    is_check.contains(&true) && !names_file(&system, file)
+}
+
+fn names_file(json: &Json, file: &str) -> bool {
+    match json {
+        Json::String(text) => {
+            text.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).any(|word| word == file)
+        }
+        Json::Array(all) => all.iter().any(|it| names_file(it, file)),
+        Json::Object(all) => all.values().any(|it| names_file(it, file)),
+        _ => false,
+    }
 }
 
 fn changes(before: &Json, after: &Json) -> Vec<String> {

@@ -15,6 +15,8 @@ use crate::run::sometimes::Sometimes;
 /// The parts, by their names for people.
 pub(super) type Parts = BTreeMap<String, PartRuns>;
 
+const COMMAND: &str = "the command";
+
 fn used(is_decided: bool) -> PartRuns {
     PartRuns { used: 1, decided: is_decided.into() }
 }
@@ -37,7 +39,7 @@ pub(super) fn commands(history: &History, run: &RunResult) -> Parts {
     let part = |name: &str| {
         let has_never_passed = states.contains(&(Property::DRIVER, name, PropertyState::NotEvaluated));
         let counts = started.contains(name) && (is_complete(run) || !has_never_passed);
-        (format!("the command `{name}`"), if counts { used(!has_never_passed) } else { PartRuns::default() })
+        (format!("{COMMAND} `{name}`"), if counts { used(!has_never_passed) } else { PartRuns::default() })
     };
     names.into_iter().map(part).collect()
 }
@@ -67,4 +69,9 @@ pub(super) fn add(sums: &mut Parts, more: &Parts) {
         let sum = sums.entry(name.clone()).or_default();
         (sum.used, sum.decided) = (sum.used + runs.used, sum.decided + runs.decided);
     }
+}
+
+/// Forgets the commands from before a resumption that the templates no longer have.
+pub(super) fn drop_deleted(sums: &mut Parts, listed: &BTreeSet<String>) {
+    sums.retain(|name, _| !name.starts_with(COMMAND) || listed.is_empty() || listed.contains(name));
 }

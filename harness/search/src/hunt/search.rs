@@ -64,6 +64,8 @@ pub(super) struct Search<'a> {
     offsets: (f64, f64),
     recent: Recent,
     samples: Samples,
+    /// The commands of templates that the runs of this execution have listed.
+    commands: BTreeSet<String>,
     coverage: Coverage,
     /// The findings that this execution has examined.
     examined: BTreeSet<String>,
@@ -100,6 +102,7 @@ impl<'a> Search<'a> {
             offsets,
             recent,
             samples: Samples::default(),
+            commands: BTreeSet::new(),
             saved: begun,
             awaits_harms: false,
             examined: BTreeSet::new(),
@@ -159,6 +162,7 @@ impl<'a> Search<'a> {
         self.own_row()
             .into_iter()
             .for_each(|row| row.state = if is_lost { WorkerState::Lost } else { WorkerState::Ended });
+        super::parts::drop_deleted(&mut self.record.report.evidence.parts, &self.commands);
         let latest = &mut self.record.report.evidence.latest;
         latest.unfinished = self.shared.unfinished.take();
         if let Some(error) = error {

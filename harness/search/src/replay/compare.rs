@@ -6,7 +6,7 @@ use std::path::Path;
 use squall_campaign::internal::{description_changes, is_final_check, weakened_key};
 use squall_reports::text::inert;
 use squall_simulated::internal::{
-    Differences, Listings, Machine, hardware_random, is_only_of_clients, real_counter,
+    Differences, Listings, Machine, hardware_random, is_only_of_test, real_counter,
 };
 use squall_simulated::{Gaps, Inputs, Summary, calls};
 
@@ -24,8 +24,8 @@ pub(super) struct Comparison {
     pub changes: Option<Vec<String>>,
     /// A key of the description or a file that has changed, and may now check less.
     pub weakened: Option<String>,
-    /// Whether no node reads any of the changed files.
-    pub is_only_of_clients: bool,
+    /// Whether no program of the system reads any of the changed files.
+    pub is_only_of_test: bool,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
     /// Why programs may run other code on this machine than in the stored run.
@@ -58,7 +58,7 @@ impl Comparison {
             weakened: weakened_key(stored, again)
                 .map(|key| format!("the description's `{key}`"))
                 .or_else(|| only_changed_check(stored, &edits)),
-            is_only_of_clients: !edits.is_empty() && edits.iter().all(|it| !it.is_on_nodes),
+            is_only_of_test: !edits.is_empty() && edits.iter().all(|it| !it.is_of_system),
             text,
             changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs
@@ -131,18 +131,19 @@ fn edited((before, now): &(Inputs, Inputs)) -> Vec<Edit<'_>> {
     let (names, known): (BTreeSet<_>, BTreeSet<_>) =
         before.files.iter().map(|(path, it)| (name(path), it)).unzip();
     let changed = now.files.iter().filter(|(path, it)| !known.contains(it) && names.contains(name(path)));
-    changed.map(|(path, _)| Edit { name: name(path), is_on_nodes: !is_only_of_clients(now, path) }).collect()
+    changed.map(|(path, _)| Edit { name: name(path), is_of_system: !is_only_of_test(now, path) }).collect()
 }
 
 struct Edit<'a> {
     name: &'a str,
-    is_on_nodes: bool,
+    is_of_system: bool,
 }
 
 /// A final check that has changed, if only such files have.
 fn only_changed_check(stored: &Path, edits: &[Edit<'_>]) -> Option<String> {
-    let first =
-        edits.first().filter(|_| edits.iter().all(|it| is_final_check(stored, it.name, it.is_on_nodes)))?;
+    let first = edits
+        .first()
+        .filter(|_| edits.iter().all(|it| !it.is_of_system && is_final_check(stored, it.name)))?;
     Some(format!("only the check `{}`", inert(first.name)))
 }
 

@@ -23,8 +23,8 @@ const TIME: Duration = Duration::from_secs(300);
 const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
 
 /// A client may hold both the code under test and its checks.
-const ONLY_CLIENTS: &str =
-    "warning: only files of the test's clients have changed; that is no fix if they now check less";
+const ONLY_TEST: &str =
+    "warning: no program of the system reads the changed files; that is no fix if the test now checks less";
 const SAME_FAULTS: &str = "if the system need not survive such a run, add --same-faults";
 
 impl Replay<'_> {
@@ -212,8 +212,8 @@ impl Replay<'_> {
             (!search.shows_gone()).then_some(chance)
         };
         Ok(match (other, doubt) {
-            (None, None) if self.comparison.as_ref().is_some_and(|it| it.is_only_of_clients) => {
-                (Conclusion::Gone, format!("the failure is gone: {evidence}\n{ONLY_CLIENTS}"))
+            (None, None) if self.comparison.as_ref().is_some_and(|it| it.is_only_of_test) => {
+                (Conclusion::Gone, format!("the failure is gone: {evidence}\n{ONLY_TEST}"))
             }
             (None, None) => (Conclusion::Gone, format!("the failure is gone: {evidence}")),
             (None, Some(doubt)) => (Conclusion::CannotTell, format!("cannot tell: {evidence}, but {doubt}")),

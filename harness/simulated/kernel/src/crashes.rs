@@ -29,6 +29,14 @@ impl Crashes {
     pub const NONE: Crashes = Crashes([[Crash { name: Text::EMPTY, signal: 0, at: 0 }; KEPT]; NODES]);
 }
 
+impl crate::thread::Process {
+    /// Whether it is a program of a node or a descendant of one, and no client, probe or test command.
+    #[doc(hidden)]
+    pub fn is_of_system(&self) -> bool {
+        self.is_of_program && self.host != crate::address::HARNESS
+    }
+}
+
 impl Kernel {
     /// Marks a process as a program of its node. Probes and test commands are none, and may crash a child on purpose.
     #[doc(hidden)]

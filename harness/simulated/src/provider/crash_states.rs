@@ -1,6 +1,8 @@
 //! The search for a simulated node's crash states, as the engine holds it.
 
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use squall_cluster::Error;
 use squall_cluster::crash_states::{CrashStates, Outcome, Search, Step};
@@ -12,6 +14,7 @@ use crate::within;
 pub(super) struct SimulatedCrashes {
     pub node: usize,
     pub folder: PathBuf,
+    pub has_begun: Arc<AtomicBool>,
 }
 
 impl SimulatedCrashes {
@@ -28,6 +31,7 @@ impl SimulatedCrashes {
 
 impl CrashStates for SimulatedCrashes {
     fn begin(&self, search: Search) -> Result<Step, Error> {
+        self.has_begun.store(true, Ordering::Relaxed);
         self.ask(Ask::Explore { folder: self.folder.clone(), search })
     }
 

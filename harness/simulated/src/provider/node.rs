@@ -60,6 +60,8 @@ pub(super) struct SimulatedNode {
 struct State {
     paused: bool,
     commands: u64,
+    /// Whether crash states are tried. The commands are then the system under test.
+    has_crash_states: Arc<AtomicBool>,
     programs: HashMap<String, Running>,
     /// The other end of the main program's standard input, if that must stay open.
     input: Option<PipeWriter>,
@@ -408,8 +410,9 @@ impl Node for SimulatedNode {
         let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
         let (output, errors) = (file("out"), file("err"));
         let (program, _turn) = &self.sdk.for_command(program)?;
-        let mut running =
-            self.spawn(program, [output.clone(), errors.clone()], None, InContainer::default())?;
+        let is_program = self.lock().has_crash_states.load(Ordering::Relaxed);
+        let contained = InContainer { is_program, ..InContainer::default() };
+        let mut running = self.spawn(program, [output.clone(), errors.clone()], None, contained)?;
         let awaited = KillOnDrop(running.clone());
         let ended = tokio::time::timeout(limit, running.ended()).await;
         drop(awaited);
@@ -460,7 +463,11 @@ impl Node for SimulatedNode {
     }
 
     fn crash_states(&self) -> Option<Arc<dyn CrashStates>> {
-        Some(Arc::new(SimulatedCrashes { node: self.index, folder: self.data.clone() }))
+        Some(Arc::new(SimulatedCrashes {
+            node: self.index,
+            folder: self.data.clone(),
+            has_begun: self.lock().has_crash_states.clone(),
+        }))
     }
 
     fn sdk_output(&self) -> Option<Arc<SdkOutput>> {

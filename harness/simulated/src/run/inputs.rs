@@ -31,9 +31,9 @@ pub struct Inputs {
     pub squall: String,
     /// The digest of every other file, by path. squall is among them if a node runs it.
     pub files: BTreeMap<String, String>,
-    /// Those of `files` that only the clients' host has read.
+    /// Those of `files` that no program of the system has read.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) only_of_clients: BTreeSet<String>,
+    pub(crate) only_of_test: BTreeSet<String>,
     /// The `PATH` of its programs.
     #[serde(default)]
     pub(crate) path: String,
@@ -87,7 +87,7 @@ pub(super) struct Recorder {
     dir: PathBuf,
     inputs: Inputs,
     squall: Option<Version>,
-    /// Each file, with whether a node has read it.
+    /// Each file, with whether a program of the system has read it.
     seen: BTreeSet<(Version, bool)>,
     /// Whether programs can use instructions that no seed controls.
     pub is_exposed: bool,
@@ -115,33 +115,33 @@ impl Recorder {
     }
 
     /// Records the executable of a process that has just started, and its dynamic loader.
-    pub fn started(&mut self, pid: u32, on_node: bool) {
+    pub fn started(&mut self, pid: u32, on_node: bool, by_system: bool) {
         let exe = PathBuf::from(format!("/proc/{pid}/exe"));
         if on_node || !std::fs::metadata(&exe).is_ok_and(|about| self.is_squall(&about)) {
-            self.follow(&exe, on_node);
+            self.follow(&exe, by_system);
         }
         let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).unwrap_or_default();
         let own = std::fs::read_link(exe).ok();
         let paths: BTreeSet<&Path> =
             maps.lines().filter_map(|line| Some(Path::new(&line[line.find('/')?..]))).collect();
         for path in paths.into_iter().filter(|path| Some(*path) != own.as_deref()) {
-            self.add(path, path, on_node);
+            self.add(path, path, by_system);
         }
     }
 
     /// Records a file that a process has opened.
-    pub fn opened(&mut self, pid: u32, descriptor: i64, on_node: bool) {
-        self.follow(Path::new(&format!("/proc/{pid}/fd/{descriptor}")), on_node);
+    pub fn opened(&mut self, pid: u32, descriptor: i64, by_system: bool) {
+        self.follow(Path::new(&format!("/proc/{pid}/fd/{descriptor}")), by_system);
     }
 
-    fn follow(&mut self, link: &Path, on_node: bool) {
+    fn follow(&mut self, link: &Path, by_system: bool) {
         if let Ok(path) = std::fs::read_link(link) {
-            self.add(&path, link, on_node);
+            self.add(&path, link, by_system);
         }
     }
 
     /// Records the file called `path`, which can be opened as `through`.
-    fn add(&mut self, path: &Path, through: &Path, on_node: bool) {
+    fn add(&mut self, path: &Path, through: &Path, by_system: bool) {
         // Projects may lie in /dev/shm, which holds ordinary files.
         let simulated = ["/proc", "/sys", "/dev"].iter().any(|folder| path.starts_with(folder))
             && !path.starts_with("/dev/shm");
@@ -157,15 +157,15 @@ impl Recorder {
         let Some(about) = std::fs::metadata(through).ok().filter(|it| it.is_file() && it.nlink() > 0) else {
             return;
         };
-        if self.seen.insert((version(&about), on_node))
+        if self.seen.insert((version(&about), by_system))
             && let Some(digest) = if self.is_squall(&about) { own_digest() } else { digest(through, &about) }
         {
             let name = path.to_string_lossy().into_owned();
             let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
-            if on_node {
-                self.inputs.only_of_clients.remove(&name);
+            if by_system {
+                self.inputs.only_of_test.remove(&name);
             } else if is_new {
-                self.inputs.only_of_clients.insert(name.clone());
+                self.inputs.only_of_test.insert(name.clone());
             }
             if is_new && self.is_exposed && !self.is_squall(&about) && is_uncontrolled(&path, through, &about)
             {
@@ -270,7 +270,7 @@ mod tests {
         let dir = tempfile::tempdir_in(own.parent().unwrap()).unwrap();
         let mut recorder = Recorder::new(dir.path(), Placement::ByLinux).unwrap();
         std::fs::hard_link(&own, dir.path().join("link")).unwrap();
-        recorder.started(std::process::id(), false);
+        recorder.started(std::process::id(), false, false);
         assert!(!recorder.inputs.files.contains_key(own.to_str().unwrap()), "{:?}", recorder.inputs.files);
     }
 

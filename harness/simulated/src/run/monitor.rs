@@ -316,7 +316,7 @@ impl Monitor {
             _ => None,
         };
         if let Some(process) = process {
-            inputs.started(process.real, process.host != HARNESS);
+            inputs.started(process.real, process.host != HARNESS, process.is_of_system());
         }
     }
 
@@ -333,7 +333,7 @@ impl Monitor {
         if let Some(inputs) =
             self.inputs.as_mut().filter(|_| Watch::loads(call, result) && !self.visitor.has_command())
         {
-            inputs.opened(process.real, result, process.host != HARNESS);
+            inputs.opened(process.real, result, process.is_of_system());
         }
         if self.trace_level == TraceLevel::Everything && kernel.has_written(call, result) {
             self.past.witness.written(kernel, call, &self.dir);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use squall_cluster::Exit;
+use squall_cluster::processes::ChildCrash;
 use squall_engine::protocol::LogPattern;
 
 use super::execute::{Ended, Execution};
@@ -47,6 +48,12 @@ pub(super) fn bug(execution: &Execution, usual: &BTreeSet<&str>) -> Option<Strin
     let fault = FAULTS.iter().find(|(number, _)| signal(execution) == Some(*number));
     let unusual = REPORTS.into_iter().filter(|report| !usual.contains(report));
     fault.map(|(_, name)| format!("it died of {name}")).or_else(|| line_with(execution, unusual))
+}
+
+/// A clause on a process below a command, if a bug has ended it.
+pub(super) fn of_child(child: &ChildCrash) -> Option<String> {
+    let (_, signal) = FAULTS.iter().find(|(number, _)| child.signal == *number)?;
+    Some(format!("`{}` died of {signal}", child.name))
 }
 
 /// Whether it has ended by `abort`, which some stores call on purpose when they cannot write.

@@ -61,6 +61,15 @@ pub(super) struct Crashes<'a> {
     trouble: Vec<LogPattern>,
     /// See [`collapse::bug`].
     usual_reports: Mutex<BTreeSet<&'static str>>,
+    deaths: Mutex<Deaths>,
+}
+
+/// The processes below the commands that a bug has ended, as clauses. A script may go on after that.
+#[derive(Default)]
+struct Deaths {
+    of_last_command: BTreeSet<String>,
+    /// Those of undisturbed commands, which may probe the processor in this way.
+    usual: BTreeSet<String>,
 }
 
 impl<'a> Crashes<'a> {
@@ -75,6 +84,7 @@ impl<'a> Crashes<'a> {
             may_lose: MayLose::of(&*executor.on.target),
             trouble: executor.on.target.log_patterns(),
             usual_reports: Mutex::default(),
+            deaths: Mutex::default(),
             write: command("write", write),
             verify: command("verify", verify),
             executor,
@@ -83,6 +93,25 @@ impl<'a> Crashes<'a> {
 
     fn usual_reports(&self) -> MutexGuard<'_, BTreeSet<&'static str>> {
         self.usual_reports.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn deaths(&self) -> MutexGuard<'_, Deaths> {
+        self.deaths.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes note of the last command, which nothing has disturbed.
+    fn learn_usual(&self, execution: &Execution) {
+        self.usual_reports().extend(collapse::reports(execution));
+        let Deaths { of_last_command, usual } = &mut *self.deaths();
+        for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
+            self.properties
+                .warn(format!("{death} although nothing had disturbed it, so that counts in no crash state"));
+        }
+    }
+
+    fn unusual_death(&self) -> Option<String> {
+        let deaths = self.deaths();
+        deaths.of_last_command.difference(&deaths.usual).next().cloned()
     }
 
     fn search(&self) -> Search {
@@ -111,6 +140,8 @@ impl<'a> Crashes<'a> {
             .execute(0, command, Some(node), &on.stop, pending(), &mut Default::default())
             .await?;
         on.nodes[node].kill().await?;
+        let children = on.nodes[node].processes().map(|it| it.take_crashes()).transpose()?;
+        self.deaths().of_last_command = children.iter().flatten().filter_map(collapse::of_child).collect();
         tokio::time::sleep(REST).await;
         execution.ok_or(Error::Interrupted)
     }
@@ -132,7 +163,7 @@ impl<'a> Crashes<'a> {
     /// Runs the writer undisturbed. If it fails, there is nothing to test.
     async fn record(&self, node: usize) -> Result<Outcome, Error> {
         let execution = self.run(&self.write, node).await?;
-        self.usual_reports().extend(collapse::reports(&execution));
+        self.learn_usual(&execution);
         let trouble = collapse::trouble(&execution, &self.trouble);
         let Execution { ended, how, output, invoked, .. } = execution;
         if let Some(trouble) = trouble.filter(|_| ended == Ended::Passed) {
@@ -164,7 +195,7 @@ impl<'a> Crashes<'a> {
         let execution = self.run(&TestCommand { kind: Kind::Control, ..command.clone() }, node).await?;
         let (name, Execution { how, output, invoked, .. }) = (&command.name, &execution);
         let is_hung = execution.ended == Ended::TimedOut;
-        let bug = collapse::bug(&execution, &self.usual_reports());
+        let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
         let (is_violation, title, details) = match bug {
             Some(bug) => (true, format!("{name} breaks down after a disk error"), bug),
             None if is_hung && !is_full => (true, format!("{name} after a disk error"), how.clone()),
@@ -194,7 +225,7 @@ impl<'a> Crashes<'a> {
     /// Runs the verifier on files that no crash has touched. `on` says which.
     async fn verify_intact(&self, node: usize, on: &str) -> Result<Outcome, Error> {
         let execution = self.verify(node).await?;
-        self.usual_reports().extend(collapse::reports(&execution));
+        self.learn_usual(&execution);
         let Execution { ended, how, output, invoked, .. } = execution;
         if ended == Ended::Passed {
             return Ok(Outcome::Passed);
@@ -218,8 +249,7 @@ impl<'a> Crashes<'a> {
     ) -> Result<Outcome, Error> {
         let mut execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
-            // A script may go on after the store has crashed in it.
-            let Some(bug) = collapse::bug(&execution, &self.usual_reports()) else {
+            let Some(bug) = self.unusual_death() else {
                 return Ok(Outcome::Passed);
             };
             execution.how = format!("exit code 0, but {bug}");

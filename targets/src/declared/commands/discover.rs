@@ -49,14 +49,14 @@ pub(in crate::declared) fn files_in_image(image: &Image) -> Option<Vec<Found>> {
     Some(all)
 }
 
-/// The files `dir/*/*` of the role of `node`, and those a level above and below that may be misplaced commands.
+/// The files `dir/*/*` of the role of `node`, and those above and up to two levels below that may be misplaced commands.
 pub(super) async fn files_of_templates(
     executor: &Executor<'_>,
     node: usize,
     dir: &str,
 ) -> Result<Vec<Found>, Error> {
     const LIST: &str = r#"CDPATH= cd -- "$1" || exit
-        for f in *_* */* */*/*_*; do
+        for f in *_* */* */*/*_* */*/*/*_*; do
             if [ -d "$f" ] || { [ ! -e "$f" ] && [ ! -h "$f" ]; }; then continue; fi
             if [ -x "$f" ]; then printf 'x/%s\0' "$f"; else printf 'n/%s\0' "$f"; fi
         done"#;

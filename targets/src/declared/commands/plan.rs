@@ -97,7 +97,7 @@ impl Inventory {
                 _ if name.split('/').any(|it| it.starts_with("helper_")) => continue,
                 (_, true) if wanted.is_some_and(|name| name != found.template) => continue,
                 (Some(_), true) => &mut all.commands,
-                (Some(_), false) if found.is_executable || found.is_in_template() => &mut all.without_driver,
+                (Some(_), false) if !found.template.contains("__pycache__") => &mut all.without_driver,
                 (None, _) if found.is_executable && found.is_in_template() => &mut all.without_prefix,
                 _ => continue,
             };

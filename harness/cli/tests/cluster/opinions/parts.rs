@@ -58,6 +58,8 @@ pub fn a_driver_or_an_option_that_never_works_is_not_green() {
     commands[3].1 = "exit 1";
     let project = templates(&commands);
     assert!(project.hunt(2, FLAGS).stderr.contains("in none of their runs: the command `d/anytime_x`"));
+    std::fs::remove_dir_all(project.0.path().join("t/d")).expect("own folder");
+    project.hunt(0, "--seeds 2 --keep-going --no-harms --no-guidance --resume");
 
     let project = Project::with("", json!({}));
     let vary = json!({"options": {"engine": ["a", "b", "c", "d"]}});
@@ -121,7 +123,7 @@ pub fn an_edited_final_check_is_no_fix() {
     project.write("check.sh", "grep . answer");
     assert!(verify(2).contains("only the check `check.sh` has changed"));
     project.write("answer", "0");
-    assert!(verify(0).contains("only files of the test's clients have changed"));
+    assert!(verify(0).contains("no program of the system reads the changed files"));
 }
 
 pub fn a_check_below_main_is_refused() {
@@ -147,10 +149,10 @@ pub fn a_verifier_cannot_swallow_a_segmentation_fault() {
     let project = Project::with("", json!({}));
     let test = json!({
         "write": "echo 1 > count; echo 1",
-        "verify": "if [ -e count ] && [ ! -s count ]; then sh -c 'kill -SEGV $$'; fi; ! read line || grep 1 count",
+        "verify": "if [ -e count ] && [ ! -s count ]; then sh -c 'kill -SEGV $$'; fi 2>/dev/null; ! read line || grep 1 count",
         "crashes": ["kill"],
     });
     project.write("target.yaml", &json!({"name": "store", "test": test}).to_string());
     let done = project.squall(1, "run target.yaml");
-    assert!(done.json.to_string().contains("exit code 0, but it printed"), "{}", done.json);
+    assert!(done.json.to_string().contains("exit code 0, but `sh` died of SIGSEGV"), "{}", done.json);
 }

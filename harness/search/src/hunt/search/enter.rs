@@ -190,6 +190,7 @@ impl Search<'_> {
         for (kind, runs) in &mut evidence.faults {
             *runs += u64::from(is_decided && effective.contains(&**kind));
         }
+        self.commands.extend(observed.commands.keys().cloned());
         parts::add(&mut evidence.parts, &observed.commands);
         parts::add(&mut evidence.parts, &parts::checks_and_options(run, &observed.sometimes, &line.choices));
         for (name, was_true) in &observed.sometimes.results {

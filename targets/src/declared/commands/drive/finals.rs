@@ -11,7 +11,7 @@ use crate::declared::backlog::TOO_EARLY;
 use crate::declared::commands::execute::{Ended, Execution};
 use crate::declared::commands::judge::FINALLY;
 use crate::declared::commands::plan::{Kind, TestCommand};
-use crate::declared::commands::suite::{Cause, Sign};
+use crate::declared::commands::suite::{Cause, Rules, Sign};
 
 /// The first pause after an outage. Each further one doubles the time.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -57,10 +57,14 @@ impl Driver<'_> {
     /// The messages decide unless the failure is a wrong answer. A template's default, that every exit code is one, yields to them.
     fn is_outage(&self, execution: &Execution) -> bool {
         let (test, failures) = (self.executor.test, execution.failures());
-        let is_default = test.has_templates() && test.violations.is_none() && test.wrong_answer.is_empty();
+        let is_default = test.has_templates()
+            && test.violations.is_none()
+            && !Rules::of(test).names_wrong_answer(&execution.whole);
         matches!(execution.ended, Ended::Failed(_))
             && match execution.cause() {
                 Some(Cause::Outage) => true,
+                // Such as `curl --silent --fail`, with an exit code that is none of the `violations`.
+                Some(Cause::Excused) if execution.whole.trim().is_empty() => true,
                 Some(Cause::WrongAnswer) if !is_default => false,
                 _ => !failures.is_empty() && failures.iter().all(|it| Sign::of(it) == Sign::Outage),
             }

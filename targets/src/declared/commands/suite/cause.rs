@@ -157,6 +157,11 @@ impl Rules {
         Rules { wrong_answer: compiled(&test.wrong_answer), outage: compiled(&test.outage), violations }
     }
 
+    /// Whether a line matches the description's `wrong_answer`.
+    pub fn names_wrong_answer(&self, output: &str) -> bool {
+        output.lines().any(|line| self.wrong_answer.iter().any(|it| it.is_match(line)))
+    }
+
     /// Whether exit codes decide, instead of messages.
     pub fn has_exit_codes(&self) -> bool {
         self.violations.is_some()

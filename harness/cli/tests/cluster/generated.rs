@@ -37,7 +37,7 @@ const NIGHTLY: [(&str, &str, &str); 67] = [
     (
         "checks_beside_known_findings",
         "1-4",
-        "twist=hanging-check-beside-a-known-check,misspelt-state-beside-a-known-check,checks-nothing-after-a-known-line apps=1 shrinks=no",
+        "twist=hanging-check-beside-a-known-check,misspelt-state-beside-a-known-check,checks-nothing-after-a-known-line trial=hunt package=none,python apps=1 shrinks=no",
     ),
     ("stray_commands", "1-2", "twist=stray-command members=none apps=0 shrinks=no"),
     ("partial_hangs", "1-4", "twist=some-writes-hang trial=hunt members=none apps=0 shrinks=no"),

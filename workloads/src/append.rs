@@ -4,6 +4,7 @@
 //! "Elle", VLDB 2020).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_checkers::consistency::{Family, model};
@@ -17,8 +18,10 @@ use squall_engine::{Error, Operation};
 use squall_history::Value;
 
 use crate::common::{at_least, of_transactions};
+use crate::durability::{self, Losses};
 use crate::final_reads;
 use crate::keyed::keyed;
+use crate::second_check::Then;
 
 keyed! {
     /// Options of the workload.
@@ -76,6 +79,10 @@ impl Workload for Append {
         of_transactions(promised)
     }
 
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
+    }
+
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         match model(consistency) {
             None if consistency == STRONGEST => {
@@ -83,7 +90,8 @@ impl Workload for Append {
                 Ok(vec![Box::new(Strongest { reading })])
             }
             Some(model) if model.family == Family::Transactions => {
-                let mut checks: Vec<Box<dyn Check>> = vec![Box::new(ListAppend { model, realtime: true })];
+                let mut checks: Vec<Box<dyn Check>> =
+                    vec![Box::new(Then(ListAppend { model, realtime: true }, Losses::new(model)))];
                 // A target may provide more than it promises, so also report the strongest model that holds.
                 if !at_least(consistency, "strict-serializable") {
                     let reading = Reading { initial: Value::Nil, realtime: true };

@@ -2,6 +2,7 @@
 //! may be negative.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -14,6 +15,7 @@ use squall_engine::{Error, Operation};
 use squall_history::{Op, Value};
 
 use crate::common::{at_least, must_be, of_transactions};
+use crate::durability::{self, AtRest};
 use crate::final_reads;
 use crate::second_check::{AsCounters, Step, Then, reads};
 
@@ -86,25 +88,32 @@ impl Workload for Bank {
         })
     }
 
-    fn finish(&self, _setting: &Setting) -> Option<Box<dyn Generator>> {
+    fn finish(&self, setting: &Setting) -> Option<Box<dyn Generator>> {
         let read = Operation::read(&"read".into(), Value::Nil, self.opened()).on(ON);
-        final_reads::listed(|_| vec![read])
+        // Each worker takes one, so that no replica goes unread.
+        let reads = vec![read; if setting.nodes > 1 { setting.workers } else { 1 }];
+        final_reads::listed(|_| reads)
     }
 
     fn consistency(&self, promised: &str) -> String {
         of_transactions(promised)
     }
 
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
+    }
+
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         must_be("bank", consistency, "snapshot-isolation")?;
         let total = Some(self.options.accounts * self.options.opening);
         let totals = Totals { total, accounts: Some(self.accounts()), negative_balances: false };
+        let initial = self.accounts().into_iter().map(|account| (account, self.options.opening)).collect();
+        let balances = AsCounters { noun: "Account", initial, steps };
         // Without real-time order a read may show the balances of any earlier moment.
         if !at_least(consistency, "strong-snapshot-isolation") {
-            return Ok(vec![Box::new(totals)]);
+            return Ok(vec![Box::new(Then(totals, AtRest(balances)))]);
         }
-        let initial = self.accounts().into_iter().map(|account| (account, self.options.opening)).collect();
-        Ok(vec![Box::new(Then(totals, AsCounters { noun: "Account", initial, steps }))])
+        Ok(vec![Box::new(Then(totals, balances))])
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

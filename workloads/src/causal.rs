@@ -6,6 +6,7 @@
 //! model.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_checkers::Check;
@@ -17,6 +18,7 @@ use squall_engine::{Error, Operation};
 use squall_history::Value;
 
 use crate::common::{at_most, number, plain};
+use crate::durability;
 use crate::final_reads;
 use crate::keyed::keyed;
 
@@ -95,6 +97,10 @@ impl Workload for Causal {
             Shape::Chains => at_most(promised, "causal"),
             Shape::Moves => at_most(promised, "session-guarantees"),
         }
+    }
+
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {

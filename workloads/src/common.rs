@@ -9,6 +9,9 @@ use squall_engine::generator::{Context, Generator, KeyPool, Next};
 use squall_engine::{Error, Operation};
 use squall_history::Value;
 
+use crate::durability::Losses;
+use crate::second_check::Then;
+
 /// The number of this operation, unique over the run, from 0.
 pub(crate) fn number(ctx: &Context) -> u64 {
     ctx.index * ctx.workers as u64 + ctx.worker as u64
@@ -91,9 +94,10 @@ pub(crate) fn plain(workload: &str, consistency: &str) -> Result<Vec<Box<dyn Che
 }
 
 /// The one check of [`plain`].
-pub(crate) fn read_write(workload: &str, consistency: &str) -> Result<ReadWriteCheck, Error> {
+pub(crate) fn read_write(workload: &str, consistency: &str) -> Result<Then<ReadWriteCheck, Losses>, Error> {
     let model = known(workload, consistency)?;
-    Ok(ReadWriteCheck { model, reading: Reading { initial: Value::Nil, realtime: true } })
+    let reading = Reading { initial: Value::Nil, realtime: true };
+    Ok(Then(ReadWriteCheck { model, reading }, Losses::new(model)))
 }
 
 /// Refuses a consistency that does not forbid what the workload looks for.

@@ -9,6 +9,7 @@ mod causal;
 mod causal_reverse;
 mod common;
 mod counter;
+mod durability;
 mod each_final_read;
 mod final_reads;
 mod isolation;

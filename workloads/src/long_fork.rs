@@ -16,6 +16,7 @@ use squall_engine::{Error, Operation, units};
 use squall_history::Value;
 
 use crate::common::{must_be, of_transactions, read_write};
+use crate::durability;
 use crate::final_reads;
 use crate::second_check::Then;
 
@@ -87,6 +88,10 @@ impl Workload for LongFork {
 
     fn consistency(&self, promised: &str) -> String {
         of_transactions(promised)
+    }
+
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {

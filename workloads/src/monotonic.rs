@@ -2,6 +2,7 @@
 //! anybody sees must fit into one direction.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_checkers::Check;
@@ -11,7 +12,8 @@ use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation};
 use squall_history::{Op, Outcome, Value};
 
-use crate::common::{can_live, must_be};
+use crate::common::{at_least, can_live, must_be};
+use crate::durability::{self, AtRest};
 use crate::final_reads;
 use crate::keyed::keyed;
 use crate::second_check::{AsCounters, Step, Then, reads};
@@ -64,10 +66,15 @@ impl Workload for Monotonic {
         })
     }
 
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
+    }
+
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         must_be("monotonic", consistency, "sequential")?;
-        if consistency != "linearizable" {
-            return Ok(vec![Box::new(OneDirection)]);
+        if !at_least(consistency, "linearizable") {
+            let sums = AsCounters { noun: "Counter", initial: Vec::new(), steps: without_sums };
+            return Ok(vec![Box::new(Then(OneDirection, AtRest(sums)))]);
         }
         Ok(vec![Box::new(Then(OneDirection, AsCounters { noun: "Counter", initial: Vec::new(), steps }))])
     }
@@ -84,6 +91,11 @@ fn steps(op: &Op<'_>) -> Vec<(Value, Step)> {
     }
     let sum = op.output.as_int().filter(|_| op.outcome == Outcome::Ok);
     [Step::Add(1)].into_iter().chain(sum.map(Step::Read)).map(|step| (op.key.clone(), step)).collect()
+}
+
+/// Like [`steps`], without the answers of increments, which need not follow real time.
+fn without_sums(op: &Op<'_>) -> Vec<(Value, Step)> {
+    if op.f == "read" { reads(op) } else { vec![(op.key.clone(), Step::Add(1))] }
 }
 
 #[derive(Debug)]

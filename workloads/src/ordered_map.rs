@@ -4,6 +4,7 @@
 //! a limit.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_checkers::txn::watch::Watch;
@@ -16,6 +17,7 @@ use squall_engine::{Error, Operation};
 use squall_history::Value;
 
 use crate::common::{number, plain};
+use crate::durability;
 use crate::final_reads;
 use crate::predicates::{GROUP, LIVE_EVERY};
 
@@ -33,14 +35,14 @@ pub(crate) struct Options {
     /// Longest time that a group is in use; then a new one replaces it.
     #[serde(with = "squall_engine::units::duration")]
     #[schemars(with = "squall_engine::help::DurationText")]
-    life: std::time::Duration,
+    life: Duration,
     /// Share of the operations that delete a range, at most 0.2. With 0, the client needs no `map.delete-range`.
     range_deletes: f64,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Options { groups: 2, rows: 6, life: std::time::Duration::from_millis(400), range_deletes: 0.05 }
+        Options { groups: 2, rows: 6, life: Duration::from_millis(400), range_deletes: 0.05 }
     }
 }
 
@@ -91,6 +93,10 @@ impl Workload for OrderedMap {
 
     fn consistency(&self, promised: &str) -> String {
         promised.to_owned()
+    }
+
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {

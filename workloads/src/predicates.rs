@@ -4,6 +4,7 @@
 //! a long-lived row would excuse most phantoms.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_checkers::txn::watch::Watch;
@@ -15,6 +16,7 @@ use squall_engine::{Error, Operation};
 use squall_history::Value;
 
 use crate::common::{number, of_transactions, plain};
+use crate::durability;
 use crate::final_reads;
 
 /// Options of the workload.
@@ -28,14 +30,14 @@ pub(crate) struct Options {
     /// Longest time that a group is in use; then a new one replaces it.
     #[serde(with = "squall_engine::units::duration")]
     #[schemars(with = "squall_engine::help::DurationText")]
-    life: std::time::Duration,
+    life: Duration,
     /// Largest number of steps in a transaction.
     length_max: u64,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Options { groups: 2, rows: 6, life: std::time::Duration::from_millis(400), length_max: 4 }
+        Options { groups: 2, rows: 6, life: Duration::from_millis(400), length_max: 4 }
     }
 }
 
@@ -94,6 +96,10 @@ impl Workload for Predicates {
 
     fn consistency(&self, promised: &str) -> String {
         of_transactions(promised)
+    }
+
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {

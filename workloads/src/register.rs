@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
-use squall_checkers::consistency::model;
 use squall_checkers::linear::{Incremental, Linearizable, Options as LinearOptions};
 use squall_checkers::models::ModelName;
-use squall_checkers::txn::strongest::{ReadWriteCheck, Reading, Strongest};
+use squall_checkers::txn::strongest::{Reading, Strongest};
 use squall_checkers::txn::watch::watch_plain;
 use squall_checkers::{Check, IncrementalCheck};
 use squall_engine::generator::{Context, Generator, Key, KeyPool, Next};
@@ -20,6 +20,8 @@ use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation};
 use squall_history::{Event, EventKind, Value};
 
+use crate::common::plain;
+use crate::durability;
 use crate::final_reads;
 use crate::keyed::keyed;
 
@@ -87,13 +89,11 @@ impl Register {
                 "`{consistency}` covers only reads and writes; use `{{register: {{cas: 0}}}}` to check it"
             )));
         }
-        let reading = Reading { initial: Value::Nil, realtime: true };
-        match model(consistency) {
-            Some(model) => Ok(vec![Box::new(ReadWriteCheck { model, reading })]),
-            None if consistency == "strongest" => Ok(vec![Box::new(Strongest { reading })]),
-            None => Err(Error::Config(format!(
-                "the workload `register` cannot be checked against `{consistency}`; see `squall list models`"
-            ))),
+        match consistency {
+            "strongest" => {
+                Ok(vec![Box::new(Strongest { reading: Reading { initial: Value::Nil, realtime: true } })])
+            }
+            model => plain("register", model),
         }
     }
 }
@@ -129,6 +129,10 @@ impl Workload for Register {
 
     fn consistency(&self, promised: &str) -> String {
         self.options.consistency.clone().unwrap_or_else(|| promised.to_owned())
+    }
+
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {

@@ -6,6 +6,7 @@
 use squall_checkers::run::renumber;
 use squall_checkers::workload::counter::Counter;
 use squall_checkers::{Budget, Check, Valid, Verdict};
+use squall_facts::Reason;
 use squall_history::{BadEvent, Builder, Event, EventKind, History, Op, Order, Outcome, Value};
 
 /// One verdict from two checks, under the name and with the figures of the first.
@@ -19,13 +20,14 @@ impl<A: Check, B: Check> Check for Then<A, B> {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
-        let first = self.0.check(history, budget);
+        let mut first = self.0.check(history, budget);
         if first.valid == Valid::No {
             return first;
         }
         match self.1.check(history, budget) {
             second if second.valid <= first.valid => first,
-            Verdict { valid, reason, anomalies, misfit, .. } => {
+            Verdict { valid, reason, anomalies, misfit, mut details, .. } => {
+                first.details.extend(details.remove_entry(Reason::KEY));
                 Verdict { valid, reason, anomalies, misfit, ..first }
             }
         }

@@ -5,6 +5,7 @@
 //! transaction must see its own writes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_checkers::txn::watch::watch_plain;
@@ -15,6 +16,7 @@ use squall_engine::{Error, Operation};
 use squall_history::Value;
 
 use crate::common::{number, of_transactions, plain};
+use crate::durability;
 use crate::final_reads;
 use crate::keyed::keyed;
 
@@ -93,6 +95,10 @@ impl Workload for Wr {
 
     fn consistency(&self, promised: &str) -> String {
         of_transactions(promised)
+    }
+
+    fn settle(&self, consistency: &str) -> Duration {
+        durability::settle(consistency)
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {

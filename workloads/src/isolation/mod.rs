@@ -60,7 +60,7 @@ impl Workload for Isolation {
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
-        Ok(vec![Box::new(check::Table { promise: read_write(NAME, consistency)? })])
+        Ok(vec![Box::new(check::Table { promise: read_write(NAME, consistency)?.0 })])
     }
 
     fn variations(&self) -> WorkloadVariations {

@@ -10,6 +10,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
+use squall_campaign::Registry;
 use squall_checkers::internal::{hardest_advice, is_of_rows};
 use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
@@ -109,6 +110,7 @@ impl Case<'_> {
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
         let is_inferred = by.is_none() && !self.is_literal;
+        let loss = by.is_none().then(|| self.loss_in_run(&history)).flatten();
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));
@@ -149,6 +151,9 @@ impl Case<'_> {
         warnings.extend(hints::other_functions(&history, &by).filter(|_| verdict.valid == Valid::Unknown));
         if verdict.valid != Valid::Yes {
             return Ok((by, verdict));
+        }
+        if let Some(loss) = loss {
+            return Ok((by, loss));
         }
         hints::lacks_revisions(&history, &by).map_or(Ok(()), Err)?;
         warnings.extend(hints::free_lock(&history, &by));
@@ -249,6 +254,16 @@ impl Case<'_> {
             ));
         }
         Some(recorded)
+    }
+
+    /// What the workload of a run of squall's finds under a model with stale reads. The model alone accepts lost writes.
+    fn loss_in_run(self, history: &History) -> Option<Verdict> {
+        let run = history.run.as_deref()?;
+        let options = run.options.get("workload").cloned().unwrap_or_default();
+        let workload = Registry::default().make_workload(&run.workload, &options).ok()?;
+        let checks = workload.checks(&run.consistency).ok()?;
+        let check = checks.first().filter(|_| !workload.settle(&run.consistency).is_zero())?;
+        Some(check.check(history, self.budget)).filter(|it| it.valid != Valid::Yes)
     }
 
     /// Whether `--initial` is a map of keys, and not a value.

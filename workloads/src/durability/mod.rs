@@ -1,0 +1,52 @@
+//! Lost writes under models that allow stale reads.
+//!
+//! Such a model can place a final read before all writes, so a store that forgets everything would satisfy it. Instead, the
+//! cluster gets time to converge, and its final reads must then show what it has acknowledged.
+
+mod accesses;
+mod losses;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use squall_checkers::consistency::model;
+use squall_checkers::run::check_part;
+use squall_checkers::{Budget, Check, Verdict};
+use squall_history::History;
+
+use crate::common::at_least;
+pub(crate) use losses::Losses;
+
+const SETTLE: Duration = Duration::from_secs(10);
+
+/// The wait before the final reads. There is none if the model itself forbids stale reads.
+pub(crate) fn settle(consistency: &str) -> Duration {
+    let is_fresh =
+        at_least(consistency, "linearizable") || at_least(consistency, "strong-snapshot-isolation");
+    if is_fresh || model(consistency).is_none() { Duration::ZERO } else { SETTLE }
+}
+
+/// When the final reads began, if the cluster had rested before. A stored run may have been made without that wait.
+fn rested_at(history: &History) -> Option<u64> {
+    let begun = history.phase_start("final")?;
+    let starts = history.ops().map(|op| op.start).filter(|start| *start < begun);
+    let busy_until = starts.chain(history.phase_start("recovered")).max()?;
+    (Duration::from_nanos(begun.saturating_sub(busy_until)) >= SETTLE).then_some(begun)
+}
+
+/// Runs a check that demands fresh reads, on a history without any `read` but the final ones.
+pub(crate) struct AtRest<C>(pub C);
+
+impl<C: Check> Check for AtRest<C> {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        match rested_at(history) {
+            Some(begun) => check_part(&self.0, history, budget, |op| op.f != "read" || op.start >= begun),
+            None => Verdict::valid(self.name()),
+        }
+    }
+}

@@ -82,6 +82,10 @@ pub struct Worker {
     // The newest version that the process has seen, across connections.
     seen: Option<u64>,
     announced: bool,
+    // Whether its last operation has failed on a connection that it had before and still has.
+    has_kept_failing: bool,
+    // Whether a new process replaces it after its next failure.
+    must_reconnect: bool,
     // An operation that was drawn too late for its phase, and when it is due. A generator may rely on it being sent.
     held: Option<(Operation, u64)>,
 }
@@ -105,6 +109,8 @@ impl Worker {
                 client: None,
                 seen: None,
                 announced: false,
+                has_kept_failing: false,
+                must_reconnect: false,
                 held: None,
             })
             .collect()
@@ -216,6 +222,12 @@ impl Load {
     pub async fn resume_anew(&mut self, limit: Duration, enough: &Stop, failover: bool) -> Result<(), Error> {
         self.resumed = None;
         self.resume(limit, enough, failover).await
+    }
+
+    /// Lets the workers that fail without ever giving up their connection open a new one. Returns whether there are any.
+    pub fn renew_failing_connections(&mut self) -> bool {
+        self.workers.iter_mut().for_each(|worker| worker.must_reconnect = worker.has_kept_failing);
+        self.workers.iter().any(|worker| worker.must_reconnect)
     }
 
     /// Counts the operations that were due but not sent because their worker was busy, which uses up the generator.
@@ -514,8 +526,11 @@ impl Task {
         if moves {
             worker.node = (worker.at + 1) % nodes;
         }
+        let reconnects = event.0 != EventKind::Ok && std::mem::take(&mut worker.must_reconnect);
         // The next node may lag, so it gets a new process: the old one's session would seem to go back in time.
-        let retired = event.0 == EventKind::Info || moves;
+        let retired = event.0 == EventKind::Info || moves || reconnects;
+        worker.has_kept_failing =
+            event.0 != EventKind::Ok && had_connection && worker.client.is_some() && !retired;
         let own = (op.on == OWN).then(|| self.own_workload()).flatten();
         // The recorder keeps `meta` for the log, and the client's checks read it too.
         let meta = own.as_ref().and_then(|_| event.2.clone());

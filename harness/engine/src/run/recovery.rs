@@ -88,7 +88,15 @@ impl ActiveRun<'_> {
         Ok(if !missed.is_empty() && (deployment.stop.is_stopped() || self.room.is_short()) {
             Recovery::Failed
         } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
-            self.note_stall(criterion, misses, seconds)
+            if !self.serves_new_connections(load).await? {
+                return Ok(self.note_stall(criterion, misses, seconds));
+            }
+            let why = format!(
+                "operations succeed only on new connections, and the client has kept its old ones ({}); let it report a \
+                 broken connection as closed. If those were still open, the system has stopped serving them",
+                attempts(misses, seconds)
+            );
+            self.note_undecided(Some("old-connections"), why)
         } else if !missed.is_empty() {
             self.note_each("refusing", &missed, |what, misses| {
                 let attempts = attempts(misses, seconds);
@@ -143,6 +151,16 @@ impl ActiveRun<'_> {
             load.resume(limit - first_part, &met, self.spec.workers < self.client_nodes()).await?;
         }
         Ok(criteria.missed())
+    }
+
+    /// Whether a stall ends with new connections. A client program that answers `fail` on a dead one never gets another.
+    async fn serves_new_connections(&self, load: &mut Load) -> Result<bool, Error> {
+        if self.spec.target.described().is_none() || !load.renew_failing_connections() {
+            return Ok(false);
+        }
+        let Some(met) = self.deployment.criteria.await_open() else { return Ok(false) };
+        load.resume_anew(ROUND_TIME, &met, false).await?;
+        Ok(met.is_stopped())
     }
 
     /// Resumes the workload in rounds until one is answered steadily, and sets `served` to its start. Returns what is still

@@ -34,7 +34,10 @@ def serve(opened, requests, store):
                 )
                 answer(request, **json.loads(replies.readline()))
             except (OSError, ValueError) as error:
-                answer(request, type="info", error=str(error), closed=True)
+                if sys.argv[1] == "dead-connections":
+                    answer(request, type="fail", error=str(error))
+                else:
+                    answer(request, type="info", error=str(error), closed=True)
 
 
 def main():

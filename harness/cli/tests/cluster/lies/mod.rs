@@ -44,8 +44,8 @@ fn table() -> Vec<(&'static str, String, &'static [&'static str])> {
         ("bank", String::new(), &[]),
         ("long-fork", "groups: 1, size: 2, life: 500ms".into(), &["duplicates"]),
         ("write-skew", String::new(), &["forgets", "invents", "duplicates", "applies-refused"]),
-        ("causal", KEYS.into(), &["forgets"]),
-        ("session", KEYS.into(), &["forgets"]),
+        ("causal", KEYS.into(), &[]),
+        ("session", KEYS.into(), &[]),
         ("causal-reverse", String::new(), &[]),
         ("monotonic", KEYS.into(), &[]),
         ("watch", "wait: 100ms".into(), &["stale"]),
@@ -57,6 +57,14 @@ fn table() -> Vec<(&'static str, String, &'static [&'static str])> {
 pub fn tests() -> Vec<Test> {
     let listed = Test::new("every_workload_meets_the_lying_store", every_workload_is_in_the_table);
     let unread = Test::new("a_key_without_a_final_read_is_unknown", unread_keys_are_unknown).needs(python);
+    let others = [
+        Test::new("a_weak_model_does_not_excuse_lost_appends", || weak_losses("append")),
+        Test::new("a_weak_model_does_not_excuse_other_losses", || {
+            weak_losses("register wr internal predicates ordered-map bank long-fork monotonic causal")
+        })
+        .nightly(),
+        Test::new("a_dead_connection_is_no_stall_of_the_store", dead_connections),
+    ];
     let sample = |mode: &str, allowed: &[&str]| {
         mode == "leader-only" || mode == if allowed.contains(&"forgets") { "loses" } else { "forgets" }
     };
@@ -65,7 +73,11 @@ pub fn tests() -> Vec<Test> {
     let in_gate = tests.filter(|((workload, ..), _)| {
         ["register", "prefix", "set", "queue", "append", "watch"].contains(workload)
     });
-    in_gate.map(|(_, test)| test).chain([listed, unread]).collect()
+    in_gate
+        .map(|(_, test)| test)
+        .chain([listed, unread])
+        .chain(others.map(|test| test.needs(python)))
+        .collect()
 }
 
 /// The whole table, which takes two minutes of processor time.
@@ -97,6 +109,22 @@ fn unread_keys_are_unknown() {
     assert_eq!(done.code, Some(2), "{}", done.stderr);
     assert!(done.stderr.contains("they covered 0 of "), "{}", done.stderr);
     assert!(done.stderr.contains("what is missing may only be late"), "{}", done.stderr);
+}
+
+fn weak_losses(workloads: &str) {
+    for (workload, options, _) in table().into_iter().filter(|row| workloads.split(' ').any(|it| it == row.0))
+    {
+        for (mode, code) in [("late", 0), ("forgets-weakly", 1)] {
+            let done = judged(workload, &options, mode);
+            assert_eq!(done.code, Some(code), "{workload}, {mode}: {}", done.stderr);
+        }
+    }
+}
+
+fn dead_connections() {
+    let done = judged("unique-ids", "", "dead-connections");
+    assert_eq!(done.code, Some(2), "{}", done.stderr);
+    assert!(done.stderr.contains("succeed only on new connections"), "{}", done.stderr);
 }
 
 fn every_workload_is_in_the_table() {
@@ -137,14 +165,17 @@ fn campaign(workload: &str, options: &str, mode: &str) -> String {
         _ => (3_000, 50),
     };
     let schedule = match mode {
-        "forgets" => format!("{{at: {}ms, fault: {{kill: {{targets: [all]}}}}, for: 200ms}}", millis - 200),
+        "dead-connections" => "{at: 2s, fault: {reset: {between: [clients, n1]}}, for: 500ms}".to_owned(),
+        "forgets" | "forgets-weakly" => {
+            format!("{{at: {}ms, fault: {{kill: {{targets: [all]}}}}, for: 200ms}}", millis - 200)
+        }
         "paused" => "{at: 500ms, fault: {pause: {targets: [all]}}, for: 3s}".to_owned(),
         _ => String::new(),
     };
     let schedule = if schedule.is_empty() { schedule } else { format!("schedule: [{schedule}]") };
     let options = match (workload, mode) {
         // Models weaker than linearizability have no compare-and-set.
-        ("register", "late") => format!("{options}, cas: 0"),
+        ("register", "late" | "forgets-weakly") => format!("{options}, cas: 0"),
         // A lock can be forgotten only while it is held.
         ("lock", "forgets") => options.replace(HOLDS, "keys: 2, ttl: 3s, hold_min: 1m, hold_max: 1m"),
         _ => options.to_owned(),

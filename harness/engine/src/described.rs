@@ -221,6 +221,12 @@ pub trait Described: Send + Sync {
         false
     }
 
+    /// The panic or the exception in the output of a program that has exited with this code.
+    #[doc(hidden)]
+    fn uncaught(&self, _output: &str, _code: i32) -> Option<squall_facts::details::Uncaught> {
+        None
+    }
+
     /// The nodes that only host test commands. Faults on nodes choose them only if they are named.
     fn spared(&self) -> Vec<usize> {
         Vec::new()

@@ -52,3 +52,11 @@ records! {
         discarded_names: Option<u64>,
     }
 }
+
+/// A panic or an uncaught exception that has ended a program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Uncaught {
+    pub message: String,
+    /// Whether it is about a connection or a timeout. Many programs leave those to their restart policy.
+    pub is_outage: bool,
+}

@@ -67,6 +67,8 @@ notes! {
         program: &'a str,
         /// The signal, if the exit is a crash that its circumstances do not explain.
         crash: Option<i32> = null,
+        /// The same for a panic or an uncaught exception: its message.
+        panic: Option<&'a str>,
     }
 
     /// The commands of the test templates from which a run has drawn its own.
@@ -301,6 +303,12 @@ pub struct Unready<'a> {
     #[serde(default)]
     pub node: String,
     pub said: &'a str,
+}
+
+impl Tolerated<'_> {
+    pub fn is_crash(&self) -> bool {
+        self.crash.is_some() || self.panic.is_some()
+    }
 }
 
 impl Property<'_> {

@@ -412,6 +412,10 @@ impl Described for Declared {
         (self.system.whole.has_client() || !runs_on_nodes || are_apart).then(|| self.spared())
     }
 
+    fn uncaught(&self, output: &str, code: i32) -> Option<squall_facts::details::Uncaught> {
+        super::commands::uncaught(output, code)
+    }
+
     fn is_process_1(&self, node: usize, program: &str) -> bool {
         let role = self.roles.iter().position(|role| role.nodes.contains(&node));
         let container = role.and_then(|at| role_images::container(&self.system.roles[at], ""));

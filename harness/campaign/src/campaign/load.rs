@@ -81,14 +81,14 @@ fn is_finding(result: &RunResult, history: Option<&History>) -> bool {
 
 fn has_crashed(result: &RunResult, history: Option<&History>) -> bool {
     result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No)
-        || history.into_iter().flat_map(Tolerated::all).any(|(_, exit)| exit.crash.is_some())
+        || history.into_iter().flat_map(Tolerated::all).any(|(_, exit)| exit.is_crash())
 }
 
 /// What went wrong in the trial in `dir` without failing it: each way in which a program ended under load, and exceptions.
 fn mishaps(history: &History, dir: &Path) -> Vec<String> {
     let (loaded, mut told) = (history.phase_start("warm-up").unwrap_or(u64::MAX), BTreeSet::new());
     let exits = Tolerated::all(history)
-        .filter(|(note, exit)| (exit.crash.is_some() || note.time >= loaded) && told.insert(&note.text));
+        .filter(|(note, exit)| (exit.is_crash() || note.time >= loaded) && told.insert(&note.text));
     exits.map(|(note, _)| note.text.clone()).chain(exceptions::warnings(history, dir)).collect()
 }
 

@@ -16,10 +16,14 @@ use crate::described::{Restart, UNTESTED};
 use crate::failed_start::last_lines;
 use crate::membership::Standing;
 use crate::watch::crash_loops::CrashLoops;
+use crate::watch::last_words::LastWords;
 use crate::watch::notes::note_exit;
 use crate::watch::room::Room;
 use crate::watch::tolerated;
 use crate::watch::twins::Twins;
+
+/// A node's crashes get no more warnings than this, because the message of a panic may differ each time.
+const WARNINGS_MAX: usize = 10;
 
 /// What decides whether an end is excused.
 #[derive(Clone, Debug)]
@@ -53,7 +57,7 @@ impl Watched {
         let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
         let mut is_server = has_ports;
-        let mut last_exit = Instant::now();
+        let (mut last_exit, mut output) = (Instant::now(), LastWords::default());
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
             let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
@@ -78,11 +82,16 @@ impl Watched {
             let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
             let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
-            if excused && !event.expected && is_notable && !room.is_short() {
-                tolerated::note(&deployment, index, &event, serves);
-            } else if event.expected
-                && let Some(text) = tolerated::note_stopped(&deployment, index, &event, serves)
-                && warned.insert(text.clone())
+            let uncaught = output.uncaught(&deployment, index, &event);
+            let crash = match event.expected {
+                true => tolerated::note_stopped(&deployment, index, &event, serves),
+                false if excused && is_notable && !room.is_short() => {
+                    tolerated::note(&deployment, index, &event, serves, uncaught)
+                }
+                false => None,
+            };
+            if let Some(text) =
+                crash.filter(|text| warned.len() < WARNINGS_MAX && warned.insert(text.clone()))
             {
                 warn(&deployment, text);
             }

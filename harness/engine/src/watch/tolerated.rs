@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use squall_cluster::processes::ChildCrash;
 use squall_cluster::{Exit, ExitEvent};
+use squall_facts::details::Uncaught;
 use squall_facts::notes::{Tolerated, plain};
 
 use crate::described::is_twin;
@@ -34,6 +35,7 @@ struct Death<'a> {
     node: usize,
     name: &'a str,
     exit: Exit,
+    uncaught: Option<Uncaught>,
     is_process_1: bool,
     at: Instant,
     /// Whether the cluster had started.
@@ -48,6 +50,7 @@ impl<'a> Death<'a> {
             node,
             name: &event.program,
             exit: event.exit,
+            uncaught: None,
             is_process_1: deployment
                 .target
                 .described()
@@ -82,23 +85,36 @@ impl<'a> Death<'a> {
         let may_be_abort = self.is_process_1 && self.exit == Exit::Signal(SIGSEGV);
         let crash =
             fatal.map(|(number, _)| number).filter(|it| *it == SIGSEGV && !may_be_abort || reason.is_none());
-        let crash = crash.filter(|_| !deployment.excuses.was_spoilt(self.node, self.at));
+        let is_spoilt = deployment.excuses.was_spoilt(self.node, self.at);
+        let crash = crash.filter(|_| !is_spoilt);
+        let panic = self.uncaught.as_ref().filter(|it| !it.is_outage && reason.is_none() && !is_spoilt);
+        let panic = panic.map(|it| &*it.message);
         let (node, when) = (deployment.name(self.node), reason.unwrap_or(self.otherwise));
-        let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
+        let called = fatal.map(|(_, name)| name).or(self.uncaught.as_ref().map(|it| &*it.message));
+        let called = called.map(|name| format!(" ({name})")).unwrap_or_default();
         let doubt = if may_be_abort {
             "; in process 1 `abort()` ends so too, unless the service has `init: true`"
         } else {
             ""
         };
         let text = format!("`{}` on {node} ended with {}{called}{when}{doubt}", self.name, self.exit);
-        deployment.recorder.tell(Tolerated { program: self.name, crash }.note(Some(&node), &text));
-        crash.and(Some(text))
+        let tolerated = Tolerated { program: self.name, crash, panic };
+        deployment.recorder.tell(tolerated.note(Some(&node), &text));
+        tolerated.is_crash().then_some(text)
     }
 }
 
 /// Records an exit that nobody has asked for and that is excused. `serves` says whether the cluster has started.
-pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serves: bool) {
-    Death::of_program(deployment, node, event, serves).record(deployment);
+/// Returns a warning if a panic has caused it, which its exit code does not show.
+pub(crate) fn note(
+    deployment: &Deployment,
+    node: usize,
+    event: &ExitEvent,
+    serves: bool,
+    uncaught: Option<Uncaught>,
+) -> Option<String> {
+    let death = Death { uncaught, ..Death::of_program(deployment, node, event, serves) };
+    death.record(deployment).filter(|_| death.uncaught.is_some())
 }
 
 /// Records a program that squall has ended, if it crashed on its way out. Returns a warning then.
@@ -137,6 +153,7 @@ pub(crate) fn note_children(
             node,
             name: &child.name,
             exit: Exit::Signal(child.signal),
+            uncaught: None,
             is_process_1: false,
             at: child.at,
             serves,

@@ -14,7 +14,7 @@ use squall_reports::text::cut;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::cause::cause;
-use crate::run::signature::has_only_lines;
+use crate::run::signature::{has_only_lines, of_tolerated};
 
 /// The number of notices of each kind that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
@@ -65,13 +65,9 @@ impl Mishaps {
                 false => notice(kind, &text, None),
             }
         }));
-        notices.extend(Tolerated::all(history).map(|(Note { text, .. }, Tolerated { program, crash })| {
-            match crash {
-                Some(signal) => {
-                    notice(NoticeKind::Crash, text, Some(format!("died/{program}/signal-{signal}")))
-                }
-                None => notice(NoticeKind::Warning, text, None),
-            }
+        notices.extend(Tolerated::all(history).map(|(note, exit)| {
+            let kind = if exit.is_crash() { NoticeKind::Crash } else { NoticeKind::Warning };
+            notice(kind, &note.text, of_tolerated(&exit))
         }));
         notices.extend(
             stalls(history)

@@ -12,6 +12,7 @@ use squall_reports::{RunOutcome, RunResult};
 
 use super::properties::Violated;
 use crate::run::logs::{entries, files, template};
+use crate::run::signature::of_tolerated;
 use crate::run::stored::{Stored, history};
 
 /// The check of whether a run has tested enough.
@@ -30,7 +31,7 @@ pub(super) struct Sight {
     /// The sources of states, if these have contradicted each other.
     sources: BTreeSet<String>,
     /// The programs that crashed without making it invalid, with their signals.
-    crashes: BTreeSet<(String, i32)>,
+    crashes: BTreeSet<String>,
     had_traffic: bool,
     /// Whether a run may have too few operations to count as a test, as a smallest one has.
     may_be_short: bool,
@@ -66,8 +67,8 @@ fn sources(history: &History) -> BTreeSet<String> {
     NodeState::all(history).map(|(_, state)| state.source.to_owned()).collect()
 }
 
-fn crashes(history: &History) -> BTreeSet<(String, i32)> {
-    Tolerated::all(history).filter_map(|(_, it)| Some((it.program.to_owned(), it.crash?))).collect()
+fn crashes(history: &History) -> BTreeSet<String> {
+    Tolerated::all(history).filter_map(|(_, it)| of_tolerated(&it)).collect()
 }
 
 fn nodes(history: &History) -> Vec<String> {
@@ -137,6 +138,7 @@ impl Sight {
                 .flat_map(|node| ["data", "written"].map(|it| node.join(it)))
                 .find_map(|it| file_with(&self.lines, &it, FOLDERS_DEEP))
         };
+        let is_new = |exit: &Tolerated<'_>| of_tolerated(exit).is_some_and(|it| !self.crashes.contains(&it));
         if let Some((kind, victims)) = spared() {
             Some(format!(
                 "with other nodes, `{kind}` no longer hits {}; verify the fix with a hunt",
@@ -144,8 +146,12 @@ impl Sight {
             ))
         } else if let Some(name) = self.violated.unevaluated(&history) {
             Some(format!("`{name}` was not evaluated; the test or the program must still assert it"))
-        } else if let Some((program, signal)) = crashes(&history).difference(&self.crashes).next() {
-            Some(format!("`{program}` now dies of signal {signal}"))
+        } else if let Some((_, exit)) = Tolerated::all(&history).find(|(_, it)| is_new(it)) {
+            let cause = exit
+                .crash
+                .map(|signal| format!("signal {signal}"))
+                .or(exit.panic.map(|it| format!("`{it}`")))?;
+            Some(format!("`{}` now dies of {cause}", exit.program))
         } else if let Some(log) = self.logs.difference(&logs(dir)).next() {
             Some(format!("no node writes `{log}` any more, which showed the trouble; correct `logs`"))
         } else if let Some(file) = moved() {

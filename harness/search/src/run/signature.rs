@@ -18,7 +18,7 @@ use squall_facts::details::Circumstances;
 use squall_reports::{RunOutcome, RunResult};
 
 use commands::test_cases;
-pub(crate) use crashes::{has_only_lines, last_words};
+pub(crate) use crashes::{has_only_lines, last_words, of_tolerated};
 
 /// The number of words of a message that are kept.
 const WORDS: usize = 14;

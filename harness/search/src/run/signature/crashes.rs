@@ -4,6 +4,7 @@ use std::path::Path;
 
 use squall_checkers::Anomaly;
 use squall_facts::details::Circumstances;
+use squall_facts::notes::Tolerated;
 use squall_reports::RunResult;
 
 use super::{CIRCUMSTANCE, beside_numbers, details, joined, masked, older, remainder, words};
@@ -81,6 +82,13 @@ impl Crashes<'_> {
 pub(crate) fn has_only_lines(run: &RunResult) -> bool {
     let mut all = run.checks.values().flat_map(|check| &check.anomalies).peekable();
     all.peek().is_some() && all.all(|it| it.kind == "panic" && details(it).stands_alone.is_some())
+}
+
+/// The name of a crash that has not made its run invalid. `None` for any other exit.
+pub(crate) fn of_tolerated(exit: &Tolerated<'_>) -> Option<String> {
+    let by_signal = exit.crash.map(|signal| format!("signal-{signal}"));
+    let how = by_signal.or_else(|| Some(format!("panic/{}", masked(exit.panic?))))?;
+    Some(format!("died/{}/{how}", exit.program))
 }
 
 fn is_by_signal(exit: &Anomaly) -> bool {

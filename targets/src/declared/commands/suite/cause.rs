@@ -114,7 +114,7 @@ fn has_got_outage(text: &str) -> bool {
 }
 
 /// `by_class` says whether it is an assertion, if that is known.
-fn shown_by(message: &str, by_class: Option<bool>) -> Sign {
+pub(super) fn shown_by(message: &str, by_class: Option<bool>) -> Sign {
     // pytest prints the objects in an assertion, and a client shows its settings.
     let text = message.to_lowercase().replace("timeout=", "=");
     let has = |phrases: &str| phrases.split('|').any(|phrase| text.contains(phrase));

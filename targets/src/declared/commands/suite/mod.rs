@@ -14,6 +14,7 @@ mod tap;
 #[cfg(test)]
 mod tests;
 mod totals;
+mod uncaught;
 
 use std::ops::Range;
 use std::time::Duration;
@@ -23,6 +24,7 @@ pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
 pub(super) use reported::merge as with_reported;
 pub(super) use totals::totals;
+pub(in crate::declared) use uncaught::uncaught;
 
 /// How a test case has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,0 +1,120 @@
+//! Finds the panic or the uncaught exception that has ended a program. Runtimes report these with an ordinary exit code.
+
+use squall_facts::details::Uncaught;
+
+use super::cause::{Sign, shown_by};
+use super::message::messages;
+
+const TRACEBACK: &str = "Traceback (most recent call last):";
+
+/// The error in the `output` of a program that has exited with `code`. The code must be the one that its runtime gives then.
+pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught> {
+    let (message, causes) = match code {
+        1 => python(output).or_else(|| node(output)).or_else(|| java(output))?,
+        2 => (go(output)?, Vec::new()),
+        101 => (rust(output)?, Vec::new()),
+        _ => return None,
+    };
+    let is_outage = causes.iter().chain([&message]).any(|it| shown_by(it, None) == Sign::Outage);
+    Some(Uncaught { message: message.lines().next()?.chars().take(300).collect(), is_outage })
+}
+
+/// A traceback begins where its exception was caught, so that of an uncaught one begins at the top of the program.
+fn python(output: &str) -> Option<(String, Vec<String>)> {
+    let is_whole = |at: &usize| {
+        let frame = output[*at..].lines().nth(1).unwrap_or_default();
+        frame.ends_with(", in <module>") || frame.ends_with(", in _run_module_as_main")
+    };
+    let start = output.rmatch_indices(TRACEBACK).map(|(at, _)| at).find(is_whole)?;
+    let exception = |text: &str| messages(text).into_iter().next();
+    let (mut before, report) = output.split_at(start);
+    if before.ends_with("Exception Group ") {
+        let lines = report.lines().map(|line| line.split_once("| ").map_or(line, |(_, rest)| rest));
+        let text = Vec::from_iter(lines.filter(|line| !line.contains("+-"))).join("\n");
+        return Some((exception(&text[text.rfind(TRACEBACK)?..])?, Vec::new()));
+    }
+    let message = exception(report)?;
+    let mut causes = Vec::new();
+    // An error in the handler of an outage is a bug of its own, so only the causes that `raise … from` names count.
+    while before.trim_end().ends_with("direct cause of the following exception:")
+        && let Some(at) = before.rfind(TRACEBACK)
+    {
+        causes.extend(exception(&before[at..]));
+        before = &before[..at];
+    }
+    Some((message, causes))
+}
+
+/// Node.js marks the place of the `throw`, prints what was thrown, and ends with its version.
+fn node(output: &str) -> Option<(String, Vec<String>)> {
+    let (report, _) = output.rsplit_once("\nNode.js v")?;
+    let thrown = report.rsplit_once("^\n").or_else(|| report.trim_end().rsplit_once("\n\n"));
+    Some((messages(thrown.map_or(report, |(_, rest)| rest)).into_iter().next()?, Vec::new()))
+}
+
+fn java(output: &str) -> Option<(String, Vec<String>)> {
+    let (_, report) = output.rsplit_once("Exception in thread \"main\" ")?;
+    let causes = report.lines().filter_map(|line| line.strip_prefix("Caused by: "));
+    Some((report.lines().next()?.to_owned(), causes.map(str::to_owned).collect()))
+}
+
+fn go(output: &str) -> Option<String> {
+    let start = ["panic: ", "fatal error: "].iter().filter_map(|mark| output.rfind(mark)).max()?;
+    let (report, _) = output[start..].split_once("\ngoroutine ")?;
+    Some(report.split_once(": ")?.1.to_owned())
+}
+
+/// The message is below its place, or before Rust 1.73 beside it. A thread that fails to join another only passes that one's panic on.
+fn rust(output: &str) -> Option<String> {
+    let mut all = output.rmatch_indices(" panicked at ").filter_map(|(at, mark)| {
+        let mut lines = output[at + mark.len()..].lines();
+        lines.next().filter(|place| !place.ends_with(':')).or_else(|| lines.next())
+    });
+    let is_passed_on =
+        |it: &str| ["Any { .. }", "PoisonError", "JoinError"].iter().any(|word| it.contains(word));
+    all.clone().find(|it| !is_passed_on(it)).or_else(|| all.next()).map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(output: &str, code: i32) -> Option<(String, bool)> {
+        uncaught(output, code).map(|it| (it.message, it.is_outage))
+    }
+
+    fn traceback(top: &str, error: &str) -> String {
+        format!("{TRACEBACK}\n  File \"app.py\", line 3, in {top}\n    serve()\n{error}\n")
+    }
+
+    #[test]
+    fn each_runtime_has_its_report_and_its_exit_code() {
+        for (error, is_outage) in [("Error: no such order", false), ("Error: connection refused", true)] {
+            for (code, report) in [
+                (1, traceback("<module>", error)),
+                (
+                    1,
+                    format!(
+                        "/app.js:3\n  throw e\n  ^\n\n{error}\n    at serve (/app.js:3:9)\n\nNode.js v20.1.0\n"
+                    ),
+                ),
+                (1, format!("Exception in thread \"main\" {error}\n\tat App.main(App.java:3)\n")),
+                (2, format!("panic: {error}\n\ngoroutine 1 [running]:\nmain.main()\n")),
+                (101, format!("thread 'main' panicked at src/main.rs:3:9:\n{error}\n")),
+            ] {
+                let output = format!("timed out, retrying\nno newline{report}bye\n");
+                assert_eq!(read(&output, code), Some((error.to_owned(), is_outage)), "{report}");
+                assert_eq!(read(&output, 3), None);
+            }
+        }
+    }
+
+    #[test]
+    fn a_handled_exception_neither_counts_nor_hides_one() {
+        let (handled, fatal) = (traceback("handle", "TimeoutError"), traceback("<module>", "KeyError: 7"));
+        assert_eq!(read(&handled, 1), None);
+        assert_eq!(read(&format!("{handled}{fatal}{handled}"), 1), Some(("KeyError: 7".into(), false)));
+        let link = "\nThe above exception was the direct cause of the following exception:\n\n";
+        assert_eq!(read(&format!("{handled}{link}{fatal}"), 1), Some(("KeyError: 7".into(), true)));
+    }
+}

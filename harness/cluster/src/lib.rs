@@ -46,6 +46,7 @@ mod shell_word;
 pub mod ssh;
 #[doc(hidden)]
 pub mod stored_runs;
+mod stray;
 mod support;
 mod undo;
 
@@ -79,6 +80,11 @@ pub mod internal {
     /// Confines programs outside of nodes.
     pub mod confinement {
         pub use crate::confinement::*;
+    }
+
+    /// Data that no power loss reaches.
+    pub mod stray {
+        pub use crate::stray::*;
     }
 
     /// What each provider lacks.

@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use squall_cluster::private_folders::is_passing;
+use squall_cluster::internal::stray;
 use squall_engine::described::UNTESTED;
 use squall_facts::notes::CrashSearch;
 use squall_history::{History, Note};
 
 /// What every power loss measures.
 const MEASURED: &str = "discarded_bytes";
-/// The most folders that are named, and the deepest level that is searched.
+/// The most folders that are named.
 const NAMED: usize = 3;
-const DEPTH_MAX: usize = 12;
 
 /// The folders with such files on the nodes of the run in `dir` that have lost power, or whose crash states were tried.
 pub(super) fn folders(dir: &Path, history: &History) -> Vec<String> {
@@ -23,24 +22,9 @@ pub(super) fn folders(dir: &Path, history: &History) -> Vec<String> {
     let outside = CrashSearch::all(history).flat_map(|(_, search)| search.outside);
     let mut found = BTreeSet::from_iter(outside.map(str::to_owned));
     for node in BTreeSet::from_iter(nodes) {
-        search(&dir.join("nodes").join(node).join("written"), Path::new("/"), &mut found);
+        found.extend(stray::folders(&dir.join("nodes").join(node)));
     }
     found.into_iter().take(NAMED).collect()
-}
-
-/// Searches the folder `real`, which programs have seen at `seen`. Links are not followed.
-fn search(real: &Path, seen: &Path, found: &mut BTreeSet<String>) {
-    if real.is_symlink() || seen.iter().count() > DEPTH_MAX {
-        return;
-    }
-    for entry in std::fs::read_dir(real).into_iter().flatten().flatten() {
-        let (Ok(about), name) = (entry.metadata(), entry.file_name()) else { continue };
-        if about.is_dir() {
-            search(&entry.path(), &seen.join(name), found);
-        } else if about.is_file() && about.len() > 0 && !is_passing(&seen.join(name)) {
-            found.insert(seen.display().to_string());
-        }
-    }
 }
 
 /// The warning about these folders, if there are any.

@@ -23,6 +23,7 @@ pub(crate) fn tidy_all(folders: &[PathBuf]) {
 fn tidy(own: &Path) -> io::Result<()> {
     let written = own.join(WRITTEN);
     let too_much = prune(&written)? > KEPT_MAX;
+    squall_cluster::internal::stray::record(&written, own)?;
     if too_much {
         tracing::warn!(
             "a node wrote more than {} MiB outside its data directory; these files are not kept: {}",

@@ -114,6 +114,11 @@ impl Disks {
         self.with_disk(kernel, paths, |disk, by, now| disk.touched(touched, by, now))
     }
 
+    /// As [`Disks::change`], for opening an existing file.
+    pub fn open(&mut self, kernel: &Kernel, path: &Path) -> io::Result<i64> {
+        self.with_disk(kernel, [Path::new(""); 2], |disk, _, now| Ok(disk.open(path, now)))
+    }
+
     /// The running program can now write to a file through memory: the one behind the descriptor, or if that is
     /// negative the one at the address.
     pub fn map(&mut self, kernel: &Kernel, descriptor: i32, address: u64) -> io::Result<()> {

@@ -297,6 +297,11 @@ impl NodeDisk {
         Ok(answer(&decision))
     }
 
+    /// An existing file is opened. The search for crash states fails only changes.
+    pub fn open(&mut self, path: &Path, now: Instant) -> i64 {
+        if self.recorder.is_some() { 0 } else { answer(&self.decide(DiskCall::Open, path, 0, false, now)) }
+    }
+
     /// A file that is opened is emptied, if there is one.
     fn empty(&mut self, path: &Path, now: Instant) -> io::Result<i64> {
         let Ok(metadata) = path.metadata() else { return Ok(0) };

@@ -16,6 +16,16 @@ impl View<'_> {
     pub fn tell_disk(&mut self, how: Touch, [flags, len]: [u64; 2], paths: [&Path; 2]) -> io::Result<bool> {
         let touched = Touched { how, at: [0; 2], offset: 0, len, flags };
         let answer = self.disks.change(self.kernel, &touched, paths).map_err(io::Error::other)?;
+        self.obey_disk(answer)
+    }
+
+    /// Lets the node's disk refuse or delay the opening of an existing file.
+    pub fn open_on_disk(&mut self, real: &Path) -> io::Result<()> {
+        let answer = self.disks.open(self.kernel, real).map_err(io::Error::other)?;
+        self.obey_disk(answer).map(drop)
+    }
+
+    fn obey_disk(&mut self, answer: i64) -> io::Result<bool> {
         if answer < 0 {
             return refuse(-answer as i32);
         }

@@ -151,6 +151,9 @@ impl View<'_> {
         let writes = access != libc::O_RDONLY || has(libc::O_TRUNC);
         let reads = access != libc::O_WRONLY && !has(libc::O_PATH);
         self.permit(&walk.entry, if reads { 0o400 } else { 0 } | if writes { 0o200 } else { 0 })?;
+        if let Some(file) = walk.entry.stored().filter(|file| file.metadata.is_file() && !has(libc::O_PATH)) {
+            self.open_on_disk(&file.real)?;
+        }
         let real = match writes {
             true => self.open_for_writing(&mut walk, has(libc::O_TRUNC))?,
             false => self.readable(&mut walk.entry)?,

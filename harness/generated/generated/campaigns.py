@@ -67,6 +67,11 @@ FAULTS: dict[str, Fault] = {
     ),
     **dict.fromkeys(["clock", "power-loss", "torn-write", "slow-disk"], ON_DATABASE),
     **dict.fromkeys(["disk-error", "disk-full"], DISK_ERROR),
+    "disk-error/open": Fault(
+        {**DISK_ERROR.limits, "provider": "simulated", "slow": "none"},
+        {**DISK_ERROR.aimed, "calls": ["open"], "files": "journal", "share": 1},
+        at_start=True,
+    ),
     **dict.fromkeys(
         ["lost-fsync", "bit-flip", "truncate"],
         Fault(CACHE, {"on": "app", "files": "cache"}),

@@ -77,7 +77,9 @@ def add_database(dice: Dice, project: Project) -> None:
         copy="{option.copy}",
         needs=",".join(needs),
         asserts=dice.one_in("asserts", 6) and "yes",
-        stops=dice.one_in("aborts", 3) and "abort",
+        stops="abort"
+        if dice.one_in("aborts", 3)
+        else dice.one_in("panics", 3) and "panic",
     )
     if dice["form"] != "compose" and dice.one_in("programs", 3):
         first = [*command, "creates=initialized"]

@@ -77,6 +77,18 @@ TWISTS: dict[str, Twist] = {
     ),
     "loses-later": Twist(TICKETS, {**LOSES, "when": "later"}, weight=3),
     "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
+    "forgets-under-a-weak-promise": Twist(
+        {
+            **CHECKED,
+            "way": "client",
+            "package": "none",
+            "workload": "append wr predicates ordered-map long-fork",
+            "trial": "campaign",
+        },
+        {"bug": "forgets", "in": "db"},
+        prepare=changes.setting("promises", "snapshot-isolation"),
+        needs="kill",
+    ),
     "forgets-at-a-stop": Twist(
         {**KEPT, "trial": "hunt", "only-stops": "yes"},
         {"bug": "forgets", "in": "db"},
@@ -87,7 +99,7 @@ TWISTS: dict[str, Twist] = {
         {
             **KEPT,
             "trial": "campaign",
-            "fault": "failpoint-error/read failpoint-error/open",
+            "fault": "failpoint-error/read failpoint-error/open disk-error/open",
         },
         {"bug": "ignores-errors", "in": "db"},
         needs="kill",
@@ -141,6 +153,13 @@ TWISTS: dict[str, Twist] = {
         named="/var/lib",
         weight=1,
     ),
+    "stores-in-a-temporary-folder": Twist(
+        {**KEPT, "trial": "campaign", "form": "roles plain", "provider": "simulated"},
+        {"bug": "no-flush", "in": "db", "folder": "/tmp/shop"},
+        needs="power-loss",
+        named="the files in .*/tmp",
+        weight=1,
+    ),
     # Bugs in how its programs live
     **{
         name: Twist(
@@ -152,6 +171,9 @@ TWISTS: dict[str, Twist] = {
     },
     "segfault-under-restart": Twist(
         RESTARTED, {"bug": "segfault", "in": "db", "when": "first-life"}, named=SIGNAL
+    ),
+    "panic-under-restart": Twist(
+        RESTARTED, {"bug": "panic", "in": "db", "when": "first-life"}
     ),
     "segfault-under-load": Twist(
         {

@@ -33,7 +33,11 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 67] = [
+const NIGHTLY: [(&str, &str, &str); 71] = [
+    ("weak_promises", "1-4", "twist=forgets-under-a-weak-promise members=none apps=0"),
+    ("panics_under_restart", "1-2", "twist=panic-under-restart trial=hunt members=none apps=0 shrinks=no"),
+    ("data_in_a_temporary_folder", "1-2", "twist=stores-in-a-temporary-folder members=none apps=0"),
+    ("errors_of_open", "1-2", "twist=ignores-read-errors fault=disk-error/open members=none"),
     (
         "checks_beside_known_findings",
         "1-4",

@@ -35,9 +35,18 @@ void in_thread(void *(*body)(void *), void *argument) {
     if ((errno = pthread_create(&thread, &attributes, body, argument))) die("a new thread");
 }
 
+/* Ends as a program in Rust or Go does. */
+static void panic(const char *message) {
+    bool is_go = random_number() % 2;
+    dprintf(2, is_go ? "panic: %s\n\ngoroutine 1 [running]:\n" : "thread 'main' panicked at src/main.rs:7:5:\n%s\n",
+            message);
+    _exit(is_go ? 2 : 101);
+}
+
 void die(const char *what) {
     dprintf(2, "stopping: %s: %s\n", what, strerror(errno));
     if (is("stops", "abort")) abort();
+    if (is("stops", "panic")) panic(strerror(errno));
     _exit(1);
 }
 
@@ -73,6 +82,7 @@ static void *crash(void *unused) {
     if (sabotaged("segfault")) *(volatile int *)unused = 0;
     if (sabotaged("child-segfault") && !fork()) *(volatile int *)unused = 0;
     if (sabotaged("abort")) abort();
+    if (sabotaged("panic")) panic("index out of range");
     if (sabotaged("exit")) _exit(3);
     return NULL;
 }

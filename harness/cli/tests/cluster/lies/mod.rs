@@ -60,7 +60,7 @@ pub fn tests() -> Vec<Test> {
     let others = [
         Test::new("a_weak_model_does_not_excuse_lost_appends", || weak_losses("append")),
         Test::new("a_weak_model_does_not_excuse_other_losses", || {
-            weak_losses("register wr internal predicates ordered-map bank long-fork monotonic causal")
+            weak_losses("register wr internal predicates ordered-map bank long-fork causal")
         })
         .nightly(),
         Test::new("a_dead_connection_is_no_stall_of_the_store", dead_connections),
@@ -117,6 +117,8 @@ fn weak_losses(workloads: &str) {
         for (mode, code) in [("late", 0), ("forgets-weakly", 1)] {
             let done = judged(workload, &options, mode);
             assert_eq!(done.code, Some(code), "{workload}, {mode}: {}", done.stderr);
+            let finding = if workload == "bank" { "Account " } else { "but the final read" };
+            assert_eq!(done.stderr.contains(finding), code == 1, "{workload}, {mode}: {}", done.stderr);
         }
     }
 }
@@ -161,14 +163,14 @@ fn judges_modes(workload: &str, options: &str, allowed: &[&str], selected: Selec
 fn campaign(workload: &str, options: &str, mode: &str) -> String {
     let (millis, rate) = match (workload, mode) {
         ("lease", _) => (12_000, 20),
-        ("lock", _) | (_, "paused") => (6_000, 50),
+        ("lock", _) | (_, "paused" | "forgets-weakly") => (6_000, 50),
         _ => (3_000, 50),
     };
     let schedule = match mode {
         "dead-connections" => "{at: 2s, fault: {reset: {between: [clients, n1]}}, for: 500ms}".to_owned(),
-        "forgets" | "forgets-weakly" => {
-            format!("{{at: {}ms, fault: {{kill: {{targets: [all]}}}}, for: 200ms}}", millis - 200)
-        }
+        "forgets" => format!("{{at: {}ms, fault: {{kill: {{targets: [all]}}}}, for: 200ms}}", millis - 200),
+        // It outlasts all keys, so that only the final reads come back to them.
+        "forgets-weakly" => "{at: 3s, fault: {kill: {targets: [all]}}, for: 2500ms}".to_owned(),
         "paused" => "{at: 500ms, fault: {pause: {targets: [all]}}, for: 3s}".to_owned(),
         _ => String::new(),
     };

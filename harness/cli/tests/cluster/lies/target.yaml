@@ -2,7 +2,7 @@ name: store
 options: {mode: correct}
 ports: {client: 7000}
 promises: {default: linearizable, mode=late: sequential, mode=late-then-silent: sequential,
-  mode=forgets-weakly: sequential}
+  mode=forgets-weakly: serializable}
 supports: [read, write, cas, set.add, set.read, append.txn, wr.txn, rows.txn, queue.enqueue, queue.dequeue, log.send, log.poll,
   log.assign, counter.add, counter.increment, counter.read, ids.generate, bank.transfer, bank.read, skew.insert,
   map.read, map.write, map.delete, map.scan, map.delete-range,

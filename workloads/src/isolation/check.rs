@@ -206,7 +206,8 @@ mod tests {
     #[test]
     fn every_anomaly_occurs_without_isolation_and_none_counts_as_prevented_without_pauses() {
         let judged = |pace, promise| {
-            Table { promise: read_write(NAME, promise).unwrap() }.check(&unisolated(pace), &Budget::default())
+            Table { promise: read_write(NAME, promise).unwrap().0 }
+                .check(&unisolated(pace), &Budget::default())
         };
         let all_are = |verdict: &Verdict, word: &str| {
             let cells = verdict.details["isolation"].as_array().unwrap();

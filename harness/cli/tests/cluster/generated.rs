@@ -34,7 +34,11 @@ const GATE: [(&str, &str, &str); 7] = [
 ];
 /// Defects that were found once, and that take too long for the gate.
 const NIGHTLY: [(&str, &str, &str); 71] = [
-    ("weak_promises", "1-4", "twist=forgets-under-a-weak-promise members=none apps=0"),
+    (
+        "weak_promises",
+        "1-4",
+        "twist=forgets-under-a-weak-promise workload=long-fork,ordered-map members=none apps=0",
+    ),
     ("panics_under_restart", "1-2", "twist=panic-under-restart trial=hunt members=none apps=0 shrinks=no"),
     ("data_in_a_temporary_folder", "1-2", "twist=stores-in-a-temporary-folder members=none apps=0"),
     ("errors_of_open", "1-2", "twist=ignores-read-errors fault=disk-error/open members=none"),

@@ -8,7 +8,7 @@ use squall_facts::Reason;
 use squall_history::{History, Op, Outcome, Value};
 
 use super::accesses::{self, Access};
-use super::rested_at;
+use super::after_rest;
 use crate::common::at_least;
 
 const LOST: &str = "lost";
@@ -101,7 +101,12 @@ impl Check for Losses {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        let Some(begun) = rested_at(history) else { return Verdict::valid(self.name()) };
+        after_rest(self.name(), history, |begun| self.judge(history, begun))
+    }
+}
+
+impl Losses {
+    fn judge(&self, history: &History, begun: u64) -> Verdict {
         let (mut keys, mut finals) = (BTreeMap::<i64, Vec<Step<'_>>>::new(), Vec::new());
         for op in history.ops() {
             for (key, access) in accesses::of(&op, op.start >= begun) {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use squall_checkers::consistency::model;
 use squall_checkers::run::check_part;
-use squall_checkers::{Budget, Check, Verdict};
+use squall_checkers::{Budget, Check, Valid, Verdict};
 use squall_history::History;
 
 use crate::common::at_least;
@@ -27,12 +27,19 @@ pub(crate) fn settle(consistency: &str) -> Duration {
     if is_fresh || model(consistency).is_none() { Duration::ZERO } else { SETTLE }
 }
 
-/// When the final reads began, if the cluster had rested before. A stored run may have been made without that wait.
-fn rested_at(history: &History) -> Option<u64> {
-    let begun = history.phase_start("final")?;
+/// Judges the final reads, given when they began. A stored run may lack the wait before them, and then cannot prove a loss.
+fn after_rest(name: &str, history: &History, judge: impl FnOnce(u64) -> Verdict) -> Verdict {
+    let Some(begun) = history.phase_start("final") else { return Verdict::valid(name) };
     let starts = history.ops().map(|op| op.start).filter(|start| *start < begun);
-    let busy_until = starts.chain(history.phase_start("recovered")).max()?;
-    (Duration::from_nanos(begun.saturating_sub(busy_until)) >= SETTLE).then_some(begun)
+    let busy_until = starts.chain(history.phase_start("recovered")).max().unwrap_or(0);
+    let verdict = judge(begun);
+    if verdict.valid != Valid::No || Duration::from_nanos(begun.saturating_sub(busy_until)) >= SETTLE {
+        return verdict;
+    }
+    Verdict::unknown(
+        name,
+        "the final reads lack acknowledged writes, but this run gave the replicas no time to catch up; run the test again",
+    )
 }
 
 /// Runs a check that demands fresh reads, on a history without any `read` but the final ones.
@@ -44,9 +51,8 @@ impl<C: Check> Check for AtRest<C> {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
-        match rested_at(history) {
-            Some(begun) => check_part(&self.0, history, budget, |op| op.f != "read" || op.start >= begun),
-            None => Verdict::valid(self.name()),
-        }
+        after_rest(self.name(), history, |begun| {
+            check_part(&self.0, history, budget, |op| op.f != "read" || op.start >= begun)
+        })
     }
 }

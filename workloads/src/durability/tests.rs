@@ -80,7 +80,7 @@ fn an_element_is_lost_only_after_the_wait() {
     let list = |all: &[i64]| Value::list(Vec::from_iter(all.iter().copied().map(number)));
     assert_eq!(judged("read-committed", &txns, SETTLE, list(&[2, 1])), Valid::Yes);
     assert_eq!(judged("read-committed", &txns, SETTLE, list(&[2])), Valid::No);
-    assert_eq!(judged("read-committed", &txns, SETTLE / 2, list(&[2])), Valid::Yes);
+    assert_eq!(judged("read-committed", &txns, SETTLE / 2, list(&[2])), Valid::Unknown);
 }
 
 #[test]

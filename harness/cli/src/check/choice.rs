@@ -262,8 +262,9 @@ impl Case<'_> {
         let options = run.options.get("workload").cloned().unwrap_or_default();
         let workload = Registry::default().make_workload(&run.workload, &options).ok()?;
         let checks = workload.checks(&run.consistency).ok()?;
-        let check = checks.first().filter(|_| !workload.settle(&run.consistency).is_zero())?;
-        Some(check.check(history, self.budget)).filter(|it| it.valid != Valid::Yes)
+        let checks = checks.iter().filter(|_| !workload.settle(&run.consistency).is_zero());
+        let open = checks.map(|check| check.check(history, self.budget)).filter(|it| it.valid != Valid::Yes);
+        open.min_by_key(|it| it.valid != Valid::No)
     }
 
     /// Whether `--initial` is a map of keys, and not a value.

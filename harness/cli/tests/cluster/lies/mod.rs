@@ -97,10 +97,13 @@ fn per_workload(name: &str, selected: Selection) -> impl Iterator<Item = Test> {
 }
 
 fn judged(workload: &str, options: &str, mode: &str) -> Done {
-    let store = tempfile::tempdir().expect("a temporary folder");
-    let file = store.path().join("campaign.yaml");
+    judged_in(tempfile::tempdir().expect("a temporary folder").path(), workload, options, mode)
+}
+
+fn judged_in(store: &std::path::Path, workload: &str, options: &str, mode: &str) -> Done {
+    let file = store.join("campaign.yaml");
     std::fs::write(&file, campaign(workload, options, mode)).expect("it can be written");
-    finish(run(store.path(), &[]).arg(&file))
+    finish(run(store, &[]).arg(&file))
 }
 
 /// The last answered reads lack recent elements, and no final read says whether those are late or lost.
@@ -115,7 +118,14 @@ fn weak_losses(workloads: &str) {
     for (workload, options, _) in table().into_iter().filter(|row| workloads.split(' ').any(|it| it == row.0))
     {
         for (mode, code) in [("late", 0), ("forgets-weakly", 1)] {
-            let done = judged(workload, &options, mode);
+            let store = tempfile::tempdir().expect("a temporary folder");
+            let done = judged_in(store.path(), workload, &options, mode);
+            let again = crate::support::squall()
+                .arg("check")
+                .arg(store.path().join("latest").join(done.json["runs"][0]["name"].as_str().expect("a name")))
+                .output()
+                .expect("it runs");
+            assert_eq!(again.status.code(), Some(code), "{workload}, {mode}: {again:?}");
             assert_eq!(done.code, Some(code), "{workload}, {mode}: {}", done.stderr);
             let finding = if workload == "bank" { "Account " } else { "but the final read" };
             assert_eq!(done.stderr.contains(finding), code == 1, "{workload}, {mode}: {}", done.stderr);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::private_folders::{PRIVATE, is_passing};
@@ -11,13 +12,16 @@ use crate::private_folders::{PRIVATE, is_passing};
 const LIST: &str = "stray.txt";
 const DEPTH_MAX: usize = 12;
 
-/// The bytes of data in each folder below `top`, by relative path. Links are not followed.
-fn sizes(top: &Path) -> BTreeMap<PathBuf, u64> {
+/// The bytes of data in each folder below `top`, by relative path. Links are not followed, nor mounts if a `device` is given.
+fn sizes(top: &Path, device: Option<u64>) -> BTreeMap<PathBuf, u64> {
     let mut sizes = BTreeMap::new();
     let mut waiting = Vec::from_iter((!top.is_symlink()).then(PathBuf::new));
     while let Some(folder) = waiting.pop() {
         for entry in fs::read_dir(top.join(&folder)).into_iter().flatten().flatten() {
             let (Ok(about), path) = (entry.metadata(), folder.join(entry.file_name())) else { continue };
+            if device.is_some_and(|it| it != about.dev()) {
+                continue;
+            }
             if about.is_dir() && path.iter().count() < DEPTH_MAX {
                 waiting.push(path);
             } else if about.is_file() && about.len() > 0 && !is_passing(&path) && !is_of_runtime(&path) {
@@ -37,21 +41,39 @@ fn is_of_runtime(file: &Path) -> bool {
 }
 
 fn lasting(layer: &Path) -> impl Iterator<Item = String> {
-    sizes(layer).into_keys().map(|folder| Path::new("/").join(folder).display().to_string())
+    sizes(layer, None).into_keys().map(|folder| Path::new("/").join(folder).display().to_string())
+}
+
+/// Many programs leave something in a temporary folder, so one counts only if it has more than the data directory.
+fn has_more_than_data(folder: &Path, device: Option<u64>, node: &Path) -> bool {
+    let bytes: u64 = sizes(folder, device).into_values().sum();
+    bytes > 0 && bytes > sizes(&node.join("data"), None).into_values().sum()
 }
 
 /// Lists the folders with data in `layer`, which has what a node has written, before that is tidied up. `node` is its folder of the run.
-/// Many programs leave something in a temporary folder, so one counts only if it has more than the data directory.
 pub fn record(layer: &Path, node: &Path) -> io::Result<()> {
-    let total = |folder: PathBuf| sizes(&folder).into_values().sum::<u64>();
-    let temporary = PRIVATE.into_iter().chain(["/var/tmp"]).filter(|folder| {
-        let bytes = total(layer.join(folder.trim_start_matches('/')));
-        bytes > 0 && bytes > total(node.join("data"))
+    let temporary = PRIVATE
+        .into_iter()
+        .chain(["/var/tmp"])
+        .filter(|it| has_more_than_data(&layer.join(&it[1..]), None, node));
+    append(node, lasting(layer).chain(temporary.map(str::to_owned)))
+}
+
+/// The same for the file systems in memory below the `root` of a running node.
+pub fn record_memory(root: &Path, node: &Path) -> io::Result<()> {
+    let temporary = PRIVATE.into_iter().filter(|it| {
+        let folder = root.join(&it[1..]);
+        folder.metadata().is_ok_and(|about| has_more_than_data(&folder, Some(about.dev()), node))
     });
-    let lines = String::from_iter(lasting(layer).chain(temporary.map(str::to_owned)).map(|it| it + "\n"));
-    match lines.is_empty() || node.join(LIST).symlink_metadata().is_ok() {
+    append(node, temporary.map(str::to_owned))
+}
+
+fn append(node: &Path, folders: impl Iterator<Item = String>) -> io::Result<()> {
+    let (lines, list) = (String::from_iter(folders.map(|it| it + "\n")), node.join(LIST));
+    // A program may have put a link there.
+    match lines.is_empty() || list.symlink_metadata().is_ok_and(|it| !it.is_file() || it.nlink() > 1) {
         true => Ok(()),
-        false => File::create_new(node.join(LIST))?.write_all(lines.as_bytes()),
+        false => File::options().create(true).append(true).open(list)?.write_all(lines.as_bytes()),
     }
 }
 

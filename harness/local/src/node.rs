@@ -617,6 +617,20 @@ impl Node for LocalNode {
         wiped.map_err(|error| Error::io(format!("wiping {}", self.data.display()), error))
     }
 
+    /// The logs are in place. But the temporary folders end with the node, so they are searched for data now.
+    async fn gather_logs(&self) -> Result<(), Error> {
+        let what = "searching the temporary folders";
+        if self.disk.get().is_none() || self.container.is_some() {
+            return Ok(());
+        }
+        let (result, fds) = self.channel.ask(what, Request::Root, &[]).await?;
+        result.map_err(|failed| self.channel.failed(what, &failed))?;
+        let root = fds.first().ok_or_else(|| Error::Broken(format!("{} sent no root folder", self.name)))?;
+        let root = PathBuf::from(format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(root)));
+        squall_cluster::internal::stray::record_memory(&root, &self.logs)
+            .map_err(|error| Error::io(what, error))
+    }
+
     fn disk(&self) -> Option<Arc<dyn Disk>> {
         self.disk.get().map(|disk| Arc::clone(disk) as Arc<dyn Disk>)
     }

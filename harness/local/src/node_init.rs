@@ -183,6 +183,12 @@ impl Init<'_> {
                 give.extend(terminal::open().map_err(surroundings::failed("making a terminal"))?);
                 Ok(Answer::Done)
             }
+            Request::Root => {
+                give.push(
+                    std::fs::File::open("/").map_err(surroundings::failed("opening the root folder"))?.into(),
+                );
+                Ok(Answer::Done)
+            }
             Request::MountContainer => {
                 let mount = |container| view::mount_all(container, &self.node.data);
                 self.node.container.as_ref().map_or(Ok(()), mount).map(|()| Answer::Done)

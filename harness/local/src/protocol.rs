@@ -144,6 +144,8 @@ pub(crate) enum Request {
     MountContainer,
     /// Make a pseudo-terminal; its master and its slave come back.
     Terminal,
+    /// Open the node's root folder; its descriptor comes back.
+    Root,
 }
 
 /// A program to start.

@@ -227,6 +227,12 @@ pub trait Described: Send + Sync {
         None
     }
 
+    /// The panics and exceptions in a part of a log.
+    #[doc(hidden)]
+    fn logged_errors(&self, _output: &str) -> Vec<squall_facts::details::LoggedError> {
+        Vec::new()
+    }
+
     /// The nodes that only host test commands. Faults on nodes choose them only if they are named.
     fn spared(&self) -> Vec<usize> {
         Vec::new()

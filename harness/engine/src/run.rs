@@ -281,6 +281,7 @@ struct ActiveRun<'a> {
     found: bool,
     // Whether the cluster has served: an exit before that is a failed start, not the target's misbehaviour.
     served: Arc<AtomicBool>,
+    survived: crate::watch::survived::Survived,
     // How long a described system took until then.
     first_start: Duration,
     room: Room,
@@ -341,6 +342,7 @@ impl<'a> ActiveRun<'a> {
             proxy: JoinSet::new(),
             found,
             served: Arc::default(),
+            survived: Default::default(),
             first_start: Duration::ZERO,
             room,
             crash_loops: CrashLoops::default(),
@@ -384,6 +386,9 @@ impl<'a> ActiveRun<'a> {
             }
         }
         note_trouble(&self.deployment, &self.logs, self.room.is_short())?;
+        if !self.room.is_short() && !self.found {
+            self.survived.note_all(&self.deployment, &self.logs)?;
+        }
         self.note_messages();
         if let Err(e) = keep_messages(&self.deployment, &self.spec.dir) {
             self.note("warning", format!("cannot save the messages between nodes: {e}"));
@@ -445,6 +450,7 @@ impl<'a> ActiveRun<'a> {
             twins: twins.clone(),
             deployment: self.deployment.clone(),
             served: self.served.clone(),
+            survived: self.survived.clone(),
             room: self.room.clone(),
             crash_loops: self.crash_loops.clone(),
             watchdog: self.spec.watchdog,
@@ -464,6 +470,7 @@ impl<'a> ActiveRun<'a> {
         ready::wait(&self.deployment, self.spec.op_timeout, self.spec.ready_limit).await?;
         self.note_crashed_children()?;
         self.served.store(true, Ordering::Relaxed);
+        self.survived.note_served();
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
             self.take_sequel()?;

@@ -9,6 +9,7 @@ pub(crate) mod longlogs;
 pub(crate) mod monitor;
 pub(crate) mod notes;
 pub(crate) mod room;
+pub(crate) mod survived;
 pub(crate) mod test_links;
 pub(crate) mod tolerated;
 pub(crate) mod traffic;

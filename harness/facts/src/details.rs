@@ -53,7 +53,17 @@ records! {
     }
 }
 
-/// A panic or an uncaught exception that has ended a program.
+/// The report of a panic or an exception in a program's output.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LoggedError {
+    pub error: Uncaught,
+    /// Its bytes in the output.
+    pub span: std::ops::Range<usize>,
+    /// Whether the runtime says that it has ended a thread, a task or a process. Otherwise the program may have handled it.
+    pub is_fatal: bool,
+}
+
+/// A panic or an exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Uncaught {
     pub message: String,

@@ -154,7 +154,7 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "stores-in-a-temporary-folder": Twist(
-        {**KEPT, "trial": "campaign", "form": "roles plain", "provider": "simulated"},
+        {**KEPT, "trial": "campaign", "form": "roles plain"},
         {"bug": "no-flush", "in": "db", "folder": "/tmp/shop"},
         needs="power-loss",
         named="the files in .*/tmp",
@@ -197,6 +197,7 @@ TWISTS: dict[str, Twist] = {
     "child-segfaults": Twist(
         {"provider": "simulated"}, {"bug": "child-segfault", "in": "db"}, named=SIGNAL
     ),
+    "child-panics": Twist({"trial": "hunt"}, {"bug": "child-panic", "in": "db"}),
     "aborts-at-a-stop": Twist(
         {"trial": "campaign"},
         {"bug": "aborts-at-a-stop", "in": "db"},

@@ -14,17 +14,18 @@ def refuse_late_definitions() -> None:
             source = file.read()
     except OSError:
         return
-    if not any(line.startswith(b"@") for line in source.splitlines()[called:]):
+    if not any(line.lstrip()[:1] == b"@" for line in source.splitlines()[called:]):
         return
     # Importing the parser would slow down the start of every client.
     import ast
 
-    for statement in ast.parse(source).body:
+    later = (it for it in ast.parse(source).body if it.lineno > called)
+    for statement in (inner for it in later for inner in ast.walk(it)):
         for root in getattr(statement, "decorator_list", []):
             while isinstance(root, (ast.Call, ast.Attribute)):
                 root = root.func if isinstance(root, ast.Call) else root.value
             value = frame.f_globals.get(getattr(root, "id", ""))
             module = getattr(value, "__module__", getattr(value, "__name__", ""))
-            if root.lineno > called and str(module).split(".")[0] == "squall":
+            if str(module).split(".")[0] == "squall":
                 place = f"{path}:{root.lineno}"
                 raise ValueError(f"{place} never runs; move `squall.main()` below it")

@@ -416,6 +416,10 @@ impl Described for Declared {
         super::commands::uncaught(output, code)
     }
 
+    fn logged_errors(&self, output: &str) -> Vec<squall_facts::details::LoggedError> {
+        super::commands::logged_errors(output)
+    }
+
     fn is_process_1(&self, node: usize, program: &str) -> bool {
         let role = self.roles.iter().position(|role| role.nodes.contains(&node));
         let container = role.and_then(|at| role_images::container(&self.system.roles[at], ""));

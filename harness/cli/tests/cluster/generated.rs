@@ -33,7 +33,13 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 71] = [
+const NIGHTLY: [(&str, &str, &str); 73] = [
+    ("panics_of_children", "1-2", "twist=child-panics trial=hunt members=none apps=0 shrinks=no"),
+    (
+        "data_in_memory_on_local",
+        "1-1",
+        "twist=stores-in-a-temporary-folder provider=local members=none apps=0",
+    ),
     (
         "weak_promises",
         "1-4",

@@ -3,6 +3,7 @@
 
 mod notices;
 mod parts;
+mod threads;
 
 use std::path::Path;
 use std::process::Command;
@@ -23,6 +24,12 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_notice_a_start_that_fails_sometimes", notices::a_shared_start_hides_no_failed_one),
         Test::new("hunts_notice_a_crashed_worker", notices::a_crashed_worker_is_not_green),
         Test::new("hunts_notice_a_crash_at_a_stop", notices::a_crash_at_a_stop_is_not_green),
+        Test::new("a_dead_thread_of_a_node_is_a_crash", threads::a_dead_thread_of_a_node_is_a_crash),
+        Test::new("a_dead_thread_of_a_check_is_told", threads::a_dead_thread_of_a_check_is_told),
+        Test::new(
+            "a_dead_thread_of_a_verifier_leaves_no_verdict",
+            threads::a_dead_thread_of_a_verifier_leaves_no_verdict,
+        ),
         Test::new("hunts_cut_the_power_early", notices::the_role_with_files_loses_power_first),
         Test::new("replays_doubt_a_crash", notices::the_replay_of_a_crash_passes_only_after_its_fix),
     ];

@@ -19,6 +19,7 @@ use crate::watch::crash_loops::CrashLoops;
 use crate::watch::last_words::LastWords;
 use crate::watch::notes::note_exit;
 use crate::watch::room::Room;
+use crate::watch::survived::Survived;
 use crate::watch::tolerated;
 use crate::watch::twins::Twins;
 
@@ -34,6 +35,7 @@ pub(crate) struct Watched {
     pub room: Room,
     pub crash_loops: CrashLoops,
     pub twins: Twins,
+    pub survived: Survived,
     /// After how long what ended by itself is started again; never if not said.
     pub watchdog: Option<Duration>,
 }
@@ -52,7 +54,7 @@ impl Watched {
     }
 
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
-        let Watched { deployment, served, room, crash_loops, twins, watchdog } = self;
+        let Watched { deployment, served, room, crash_loops, twins, survived, watchdog } = self;
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
@@ -83,6 +85,9 @@ impl Watched {
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
             let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
             let uncaught = output.uncaught(&deployment, index, &event);
+            if minded || uncaught.is_some() && !event.expected || tolerated::fatal(event.exit).is_some() {
+                survived.note_exit(index, event.at);
+            }
             let crash = match event.expected {
                 true => tolerated::note_stopped(&deployment, index, &event, serves),
                 false if excused && is_notable && !room.is_short() => {
@@ -90,6 +95,7 @@ impl Watched {
                 }
                 false => None,
             };
+            let is_told = crash.is_some();
             if let Some(text) =
                 crash.filter(|text| warned.len() < WARNINGS_MAX && warned.insert(text.clone()))
             {
@@ -123,7 +129,7 @@ impl Watched {
                 } else if serves && failed {
                     crash_loops.failed(index, &event.program, event.exit, previous);
                 }
-                if serves && by_role.is_some() && (failed || has_ports) {
+                if serves && by_role.is_some() && (failed || has_ports) && !is_told {
                     let (program, name) = (&event.program, node.name());
                     let text =
                         format!("`{program}` on {name} ended with {}; its role restarts it", event.exit);

@@ -22,7 +22,7 @@ use crate::watch::logscan::{Quota, look_through, trouble};
 
 /// A longer log loses its middle.
 const LOG_BYTES_MAX: u64 = 256 << 20;
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
 const PIECE: usize = 1 << 20;
 
 /// Limits the size of a run's node logs. Cheap to clone.

@@ -22,12 +22,31 @@ const SIGNALLED: i32 = 128;
 const WRAPPER_DELAY: Duration = Duration::from_secs(1);
 
 /// The number and the name of the signal, if a crash has caused this exit.
-fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
+pub(super) fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
     let signal = match exit {
         Exit::Signal(signal) => signal,
         Exit::Code(code) => code - SIGNALLED,
     };
     FATAL.into_iter().find(|(number, _)| *number == signal)
+}
+
+/// Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
+pub(super) fn reason_to_abort(
+    deployment: &Deployment,
+    node: usize,
+    at: Instant,
+    serves: bool,
+) -> Option<&'static str> {
+    let is_excused = deployment.excuses.at(node, at);
+    if is_excused && deployment.excuses.is_for_data(node) {
+        Some(" after a fault of its disk or memory")
+    } else if is_excused {
+        Some(" after an error of a socket")
+    } else if deployment.roll.standing(node) != Standing::Member {
+        Some(" while it was no member")
+    } else {
+        (!serves).then_some(" while the cluster started")
+    }
 }
 
 /// The end of a process on a node.
@@ -61,18 +80,8 @@ impl<'a> Death<'a> {
         }
     }
 
-    /// Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
     fn reason_to_abort(&self, deployment: &Deployment) -> Option<&'static str> {
-        let is_excused = deployment.excuses.at(self.node, self.at);
-        if is_excused && deployment.excuses.is_for_data(self.node) {
-            Some(" after a fault of its disk or memory")
-        } else if is_excused {
-            Some(" after an error of a socket")
-        } else if deployment.roll.standing(self.node) != Standing::Member {
-            Some(" while it was no member")
-        } else {
-            (!self.serves).then_some(" while the cluster started")
-        }
+        reason_to_abort(deployment, self.node, self.at, self.serves)
     }
 
     /// Returns the text of the note if it counts as a crash.
@@ -166,4 +175,16 @@ pub(crate) fn note_children(
         }
     }
     Ok(())
+}
+
+/// Records that a panic or an exception has ended a thread, a task or a child of a program.
+pub(super) fn note_part(deployment: &Deployment, node: usize, program: &str, message: &str) {
+    let node = deployment.name(node);
+    let text = format!(
+        "a thread or a child of `{program}` on {node} ended with an error ({message}); its node went on"
+    );
+    deployment
+        .recorder
+        .tell(Tolerated { program, crash: None, panic: Some(message) }.note(Some(&node), &text));
+    deployment.recorder.tell(plain("warning", None, text));
 }

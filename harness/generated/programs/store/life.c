@@ -83,6 +83,7 @@ static void *crash(void *unused) {
     if (sabotaged("child-segfault") && !fork()) *(volatile int *)unused = 0;
     if (sabotaged("abort")) abort();
     if (sabotaged("panic")) panic("index out of range");
+    if (sabotaged("child-panic") && !fork()) panic("index out of range");
     if (sabotaged("exit")) _exit(3);
     return NULL;
 }

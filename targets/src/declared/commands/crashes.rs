@@ -70,6 +70,10 @@ struct Deaths {
     of_last_command: BTreeSet<String>,
     /// Those of undisturbed commands, which may probe the processor in this way.
     usual: BTreeSet<String>,
+    /// The panics and exceptions that undisturbed commands have survived.
+    usual_errors: BTreeSet<String>,
+    /// The first other one in a verifier that passed. It may have caught it on purpose, so that is no violation.
+    hidden_error: Option<String>,
 }
 
 impl<'a> Crashes<'a> {
@@ -102,7 +106,16 @@ impl<'a> Crashes<'a> {
     /// Takes note of the last command, which nothing has disturbed.
     fn learn_usual(&self, execution: &Execution) {
         self.usual_reports().extend(collapse::reports(execution));
-        let Deaths { of_last_command, usual } = &mut *self.deaths();
+        let Deaths { of_last_command, usual, usual_errors, .. } = &mut *self.deaths();
+        for error in execution
+            .deaths()
+            .filter(|it| execution.ended == Ended::Passed && usual_errors.insert(it.message.clone()))
+        {
+            self.properties.warn(format!(
+                "{UNTESTED}a thread or a child that dies without any crash ({})",
+                error.message
+            ));
+        }
         for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
             self.properties
                 .warn(format!("{death} although nothing had disturbed it, so that counts in no crash state"));
@@ -250,6 +263,9 @@ impl<'a> Crashes<'a> {
         let mut execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
             let Some(bug) = self.unusual_death() else {
+                let Deaths { usual_errors, hidden_error, .. } = &mut *self.deaths();
+                let error = execution.deaths().map(|it| it.message).find(|it| !usual_errors.contains(it));
+                *hidden_error = hidden_error.take().or(error);
                 return Ok(Outcome::Passed);
             };
             execution.how = format!("exit code 0, but {bug}");
@@ -305,7 +321,10 @@ impl<'a> Crashes<'a> {
                 "after {states} states, {} of {kinds} kinds were still untried; raise `states` of `test`, or let `write` do less",
                 kinds - kinds_covered
             )),
-            () => None,
+            () => self.deaths().hidden_error.as_ref().map(|message| format!(
+                "after a crash, `verify` exited with 0 although a thread or a child of it had died ({message}). Let it fail then, or \
+                 keep an expected error out of its output"
+            )),
         };
         if failed > 0 && states > 0 {
             self.properties.warn(format!("{failed} failed among {text}"));

@@ -47,6 +47,8 @@ struct Tally {
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
     failures: Seen,
+    /// Whether one has passed although a thread or a child of it had died.
+    has_hidden_death: bool,
 }
 
 pub(super) struct Judge {
@@ -200,6 +202,7 @@ impl Judge {
         match execution.ended {
             Ended::Passed => {
                 (tally.passed, tally.is_failing) = (tally.passed + 1, false);
+                tally.has_hidden_death = tally.has_hidden_death || self.warn_of_death(name, execution, true);
                 if tally.passed == 1 {
                     self.satisfy(DRIVER, name);
                     self.warn_of_skips(name, execution);
@@ -244,6 +247,7 @@ impl Judge {
         match execution.ended {
             Ended::Passed => {
                 self.satisfy(kind, name);
+                self.warn_of_death(name, execution, false);
                 self.warn_of_skips(name, execution);
             }
             Ended::Failed(_) if self.is_broken_test(execution) => {
@@ -278,6 +282,16 @@ impl Judge {
             && cause != Some(Cause::WrongAnswer)
             && !tallies.is_empty()
             && tallies.values().all(never_worked)
+    }
+
+    /// Warns if a command has passed although a part of it has died. Returns whether it has warned.
+    fn warn_of_death(&self, name: &str, execution: &Execution, meets_faults: bool) -> bool {
+        let Some(error) = execution.deaths().find(|it| !it.is_outage || !meets_faults) else { return false };
+        self.properties.warn(format!(
+            "{UNTESTED}a part of `{name}`, which exited with 0 although a thread or a child of it had died ({}); let it fail then",
+            error.message
+        ));
+        true
     }
 
     fn warn_of_skips(&self, name: &str, execution: &Execution) {

@@ -43,7 +43,7 @@ use squall_engine::described::{COMMANDS, HEALTH};
 use super::part::Part;
 pub(super) use discover::{Found, TEMPLATES, files_in_image};
 pub use settings::{Commands, CrashName, ExitCodes, Pattern, Sector, StateCount, TestOf, Violations};
-pub(super) use suite::uncaught;
+pub(super) use suite::{logged_errors, uncaught};
 
 impl Part {
     /// The only workload of a description without a client.

@@ -87,7 +87,7 @@ impl Reader {
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
         let has_died = !self.rules.has_exit_codes()
             && !is_suite
-            && [&stdout, &stderr].into_iter().any(|it| ends_in_assertion(it));
+            && [&stdout, &stderr].into_iter().any(|it| ends_in_assertion(it) || has_fatal_assertion(it));
         if execution.ended == Ended::Passed && (has_failure || has_died) {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
@@ -167,6 +167,12 @@ impl Reader {
 fn ends_in_assertion(text: &str) -> bool {
     let has_trace = text.contains("Traceback (most recent call last)") || text.contains("\nNode.js v");
     has_trace && suite::messages(text).last().is_some_and(|last| last.starts_with("AssertionError"))
+}
+
+/// Whether an assertion has ended a thread or a child, which does not change the exit code.
+fn has_fatal_assertion(text: &str) -> bool {
+    let is_assertion = |message: &str| message.trim_start_matches("java.lang.").starts_with("AssertionError");
+    suite::logged_errors(text).iter().any(|it| it.is_fatal && is_assertion(&it.error.message))
 }
 
 /// The names and the last messages of failed cases.

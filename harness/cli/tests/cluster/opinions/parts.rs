@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::Project;
 
-const CONNECT: &str = "bash -c ': < /dev/tcp/db/7000'";
+pub const CONNECT: &str = "bash -c ': < /dev/tcp/db/7000'";
 
 fn templates(commands: &[(&str, &str)]) -> Project {
     let test = json!({"on": "tests", "templates": "{dir}/t", "violations": [3]});
@@ -105,8 +105,9 @@ pub fn a_final_command_convicts_only_of_a_lasting_outage() {
     for (tries, exit, code, says) in
         [(2, 1, 2, "an outage that ended by itself"), (99, 1, 1, "after recovery"), (2, 3, 1, "exit code 3")]
     {
-        let check =
-            format!("echo >> tries; [ $(wc -l < tries) -gt {tries} ] || {{ echo HTTP 503; exit {exit}; }}");
+        let check = format!(
+            "echo looking for missing rows | tee -a tries; [ $(wc -l < tries) -gt {tries} ] || {{ echo HTTP 503; exit {exit}; }}"
+        );
         let project = templates(&[("a/parallel_driver_p", CONNECT), ("a/finally_f", &check)]);
         let done = project.squall(code, "run campaign.yaml --provider simulated");
         assert!(done.json.to_string().contains(says), "{}", done.json);
@@ -130,7 +131,7 @@ pub fn a_check_below_main_is_refused() {
     let project = Project::new("", "both");
     project.write(
         "workload.py",
-        &(project.read("workload.py") + "@squall.final\ndef late(node, history): pass\n"),
+        &(project.read("workload.py") + "if True:\n  @squall.final\n  def late(node, history): pass\n"),
     );
     let done = project.squall(255, "run campaign.yaml --provider simulated");
     assert!(done.json.to_string().contains("move `squall.main()` below it"), "{}", done.json);

@@ -66,7 +66,7 @@ impl Driver<'_> {
                 // Such as `curl --silent --fail`, with an exit code that is none of the `violations`.
                 Some(Cause::Excused) if execution.whole.trim().is_empty() => true,
                 Some(Cause::WrongAnswer) if !is_default => false,
-                _ => !failures.is_empty() && failures.iter().all(|it| Sign::of(it) == Sign::Outage),
+                _ => !failures.is_empty() && failures.iter().all(|it| Sign::ends_in_outage(it)),
             }
     }
 

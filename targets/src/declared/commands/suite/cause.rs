@@ -49,6 +49,12 @@ impl Sign {
         }
     }
 
+    /// As [`Sign::of`], but it passes over earlier lines that only sound suspicious, such as “looking for missing rows”.
+    pub fn ends_in_outage(case: &Case) -> bool {
+        let mut shown = case.messages.iter().map(|message| shown_by(message, case.is_assertion));
+        shown.next_back() == Some(Sign::Outage) && shown.all(|it| it != Sign::Assertion)
+    }
+
     /// The cause of such a failure if nothing else is known.
     pub fn cause(self) -> Cause {
         match self {

@@ -10,6 +10,7 @@ mod message;
 mod pytest;
 mod reported;
 mod sections;
+mod survived;
 mod tap;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ pub(super) use cause::{Cause, Rules, Sign};
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
 pub(super) use reported::merge as with_reported;
+pub(in crate::declared) use survived::logged_errors;
 pub(super) use totals::totals;
 pub(in crate::declared) use uncaught::uncaught;
 

@@ -5,7 +5,7 @@ use squall_facts::details::Uncaught;
 use super::cause::{Sign, shown_by};
 use super::message::messages;
 
-const TRACEBACK: &str = "Traceback (most recent call last):";
+pub(super) const TRACEBACK: &str = "Traceback (most recent call last):";
 
 /// The error in the `output` of a program that has exited with `code`. The code must be the one that its runtime gives then.
 pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught> {
@@ -15,7 +15,12 @@ pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught>
         101 => (rust(output)?, Vec::new()),
         _ => return None,
     };
-    let is_outage = causes.iter().chain([&message]).any(|it| shown_by(it, None) == Sign::Outage);
+    judged(&message, &causes)
+}
+
+pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
+    let is_outage =
+        causes.iter().map(String::as_str).chain([message]).any(|it| shown_by(it, None) == Sign::Outage);
     Some(Uncaught { message: message.lines().next()?.chars().take(300).collect(), is_outage })
 }
 
@@ -25,7 +30,11 @@ fn python(output: &str) -> Option<(String, Vec<String>)> {
         let frame = output[*at..].lines().nth(1).unwrap_or_default();
         frame.ends_with(", in <module>") || frame.ends_with(", in _run_module_as_main")
     };
-    let start = output.rmatch_indices(TRACEBACK).map(|(at, _)| at).find(is_whole)?;
+    python_at(output, output.rmatch_indices(TRACEBACK).map(|(at, _)| at).find(is_whole)?)
+}
+
+/// The exception of the traceback at `start`, and its causes.
+pub(super) fn python_at(output: &str, start: usize) -> Option<(String, Vec<String>)> {
     let exception = |text: &str| messages(text).into_iter().next();
     let (mut before, report) = output.split_at(start);
     if before.ends_with("Exception Group ") {
@@ -46,7 +55,7 @@ fn python(output: &str) -> Option<(String, Vec<String>)> {
 }
 
 /// Node.js marks the place of the `throw`, prints what was thrown, and ends with its version.
-fn node(output: &str) -> Option<(String, Vec<String>)> {
+pub(super) fn node(output: &str) -> Option<(String, Vec<String>)> {
     let (report, _) = output.rsplit_once("\nNode.js v")?;
     let thrown = report.rsplit_once("^\n").or_else(|| report.trim_end().rsplit_once("\n\n"));
     Some((messages(thrown.map_or(report, |(_, rest)| rest)).into_iter().next()?, Vec::new()))
@@ -58,14 +67,14 @@ fn java(output: &str) -> Option<(String, Vec<String>)> {
     Some((report.lines().next()?.to_owned(), causes.map(str::to_owned).collect()))
 }
 
-fn go(output: &str) -> Option<String> {
+pub(super) fn go(output: &str) -> Option<String> {
     let start = ["panic: ", "fatal error: "].iter().filter_map(|mark| output.rfind(mark)).max()?;
     let (report, _) = output[start..].split_once("\ngoroutine ")?;
     Some(report.split_once(": ")?.1.to_owned())
 }
 
 /// The message is below its place, or before Rust 1.73 beside it. A thread that fails to join another only passes that one's panic on.
-fn rust(output: &str) -> Option<String> {
+pub(super) fn rust(output: &str) -> Option<String> {
     let mut all = output.rmatch_indices(" panicked at ").filter_map(|(at, mark)| {
         let mut lines = output[at + mark.len()..].lines();
         lines.next().filter(|place| !place.ends_with(':')).or_else(|| lines.next())

@@ -1,0 +1,54 @@
+//! A thread that dies changes no exit code, so its report is all that shows it.
+
+use serde_json::json;
+
+use super::Project;
+use super::parts::before_start;
+
+const REQUEST: &str = "bash -c 'exec 3<>/dev/tcp/db/7000; echo get 0 >&3; read <&3'";
+const SCRIPT: &str = "/usr/bin/python3 -S {dir}/dies.py";
+
+/// A script that runs a statement in a thread, and goes on.
+fn dies(project: &Project, statement: &str) {
+    let script = format!(
+        "import sys, threading, time\ndef work():\n    {statement}\n\
+         thread = threading.Thread(target=work)\nthread.start()\nthread.join()\nprint('done', file=sys.stderr)\n"
+    );
+    project.write("dies.py", &script);
+}
+
+pub fn a_dead_thread_of_a_node_is_a_crash() {
+    const FLAGS: &str = "--seeds 1 --no-harms";
+    let project =
+        Project::with("", json!({"test": {"workload": REQUEST, "finally": format!("sleep 5; {REQUEST}")}}));
+    before_start(&project, &format!("{SCRIPT} & :"), &[]);
+    dies(&project, "time.sleep(3); raise KeyError('order')");
+    project.shows(&project.hunt(2, FLAGS), "KeyError");
+    dies(&project, "time.sleep(3); raise ConnectionRefusedError()");
+    project.shows(&project.hunt(0, FLAGS), "ConnectionRefusedError");
+}
+
+pub fn a_dead_thread_of_a_check_is_told() {
+    let project =
+        Project::with("", json!({"test": {"workload": REQUEST, "finally": format!("{REQUEST}; {SCRIPT}")}}));
+    for (statement, code, says) in
+        [("assert 1 == 2", 1, "exit code 0"), ("{}[7]", 0, "had died (KeyError: 7)")]
+    {
+        dies(&project, statement);
+        let done = project.squall(code, "run campaign.yaml --provider simulated");
+        assert!(done.json.to_string().contains(says), "{}", done.json);
+    }
+}
+
+pub fn a_dead_thread_of_a_verifier_leaves_no_verdict() {
+    let project = Project::with("", json!({}));
+    let test = json!({
+        "write": "echo 1 > count; echo 1",
+        "verify": format!("[ ! -f count ] || {SCRIPT}; ! read line || grep 1 count"),
+        "crashes": ["kill"],
+    });
+    project.write("target.yaml", &json!({"name": "store", "test": test}).to_string());
+    dies(&project, "int(open('count').read())");
+    let done = project.squall(2, "run target.yaml");
+    assert!(done.json.to_string().contains("had died (ValueError"), "{}", done.json);
+}

@@ -1,0 +1,134 @@
+//! Notes the panics and exceptions in the nodes' logs that have ended no program: those of threads, tasks and children.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
+
+use squall_facts::details::LoggedError;
+use squall_facts::notes::warning;
+
+use super::longlogs::{LOOK_EVERY, LongLogs};
+use super::{logscan, tolerated};
+use crate::described::{Described, is_twin};
+use crate::{Deployment, Error};
+
+/// A log is read in pieces, each with a margin on both sides for the reports that it would cut.
+const PIECE: u64 = 1 << 20;
+const MARGIN: u64 = 32 << 10;
+/// How many errors of a node are noted: of those that have ended something, and of the others.
+const FATAL_MAX: usize = 100;
+const OTHERS_MAX: usize = 3;
+/// A program prints the error that ends it at most so long before its exit.
+const DYING: Duration = Duration::from_secs(1);
+
+/// What tells these errors from those of a start or an exit. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Survived {
+    served: Arc<OnceLock<Instant>>,
+    reported: Arc<Mutex<Vec<Reported>>>,
+}
+
+/// An exit that has its own note.
+#[derive(Debug)]
+struct Reported {
+    node: usize,
+    at: Instant,
+}
+
+impl Survived {
+    pub fn note_served(&self) {
+        self.served.get_or_init(Instant::now);
+    }
+
+    pub fn note_exit(&self, node: usize, at: Instant) {
+        self.reported.lock().unwrap_or_else(PoisonError::into_inner).push(Reported { node, at });
+    }
+
+    /// Whether an error that was first `seen` in the log then belongs to such an exit.
+    fn is_reported(&self, node: usize, seen: Option<Instant>) -> bool {
+        let is_near = |at: Instant| seen.is_none_or(|seen| at <= seen + DYING && seen <= at + 2 * LOOK_EVERY);
+        self.reported
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .any(|it| it.node == node && is_near(it.at))
+    }
+
+    /// Reads all logs, after the programs have ended.
+    pub fn note_all(&self, deployment: &Deployment, logs: &LongLogs) -> Result<(), Error> {
+        for node in (0..deployment.nodes.len()).filter(|node| !is_twin(&*deployment.target, *node)) {
+            match self.note_node(deployment, logs, node) {
+                Err(e) if e.kind() != io::ErrorKind::NotFound => {
+                    return Err(Error::io(
+                        format!("the logs of {} cannot be read", deployment.name(node)),
+                        e,
+                    ));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn note_node(&self, deployment: &Deployment, logs: &LongLogs, node: usize) -> io::Result<()> {
+        let (Some(target), Some(served)) = (deployment.target.described(), self.served.get()) else {
+            return Ok(());
+        };
+        let (name, mut fatal, mut others) = (deployment.name(node), BTreeSet::new(), BTreeSet::new());
+        for log in logscan::files(deployment.nodes[node].log_dir())? {
+            let file = log.file_name().unwrap_or_default().to_string_lossy();
+            let program = file.trim_end_matches(logscan::ERASED).trim_end_matches(".log");
+            read(target, &log, |report, end, LoggedError { error, is_fatal, .. }| {
+                // A file under `logs` has no times, because it may have been rotated.
+                let seen = logs.written(&log, end).filter(|_| !file.ends_with(logscan::ERASED));
+                let is_trouble = logs.patterns().iter().any(|it| report.contains(&it.text));
+                if is_trouble || self.is_reported(node, seen) {
+                    return;
+                }
+                let is_excused = error.is_outage
+                    || seen.map_or(deployment.excuses.ever(node), |seen| {
+                        [seen - LOOK_EVERY, seen].into_iter().any(|at| {
+                            tolerated::reason_to_abort(deployment, node, at, at >= *served).is_some()
+                        })
+                    });
+                let (message, kind) =
+                    (&error.message, error.message.replace(|c: char| c.is_ascii_digit(), ""));
+                if is_fatal && !is_excused {
+                    if fatal.len() < FATAL_MAX && fatal.insert(kind) {
+                        tolerated::note_part(deployment, node, program, message);
+                    }
+                } else if (is_fatal || !error.is_outage) && others.len() < OTHERS_MAX && others.insert(kind) {
+                    let text = format!(
+                        "`{program}` on {name} went on after an error ({message}); if that is a bug, add it to `trouble`"
+                    );
+                    deployment.recorder.tell(warning(Some(&name), text));
+                }
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// Tells each error of a log, with its text and the offset of its end.
+fn read(target: &dyn Described, log: &Path, mut found: impl FnMut(&str, u64, LoggedError)) -> io::Result<()> {
+    let file = File::open(log)?;
+    let length = file.metadata()?.len();
+    for start in (0..length).step_by(PIECE as usize) {
+        let from = start.saturating_sub(MARGIN);
+        let mut bytes = vec![0; (length.min(start + PIECE + MARGIN) - from) as usize];
+        file.read_exact_at(&mut bytes, from)?;
+        // The replacements keep the offsets.
+        let text =
+            String::from_iter(bytes.utf8_chunks().flat_map(|it| [it.valid(), &"???"[..it.invalid().len()]]));
+        for error in target.logged_errors(&text) {
+            if (start..start + PIECE).contains(&(from + error.span.start as u64)) {
+                found(&text[error.span.clone()], from + error.span.end as u64, error);
+            }
+        }
+    }
+    Ok(())
+}

@@ -87,7 +87,7 @@ impl Workload for Append {
         match model(consistency) {
             None if consistency == STRONGEST => {
                 let reading = Reading { initial: Value::Nil, realtime: true };
-                Ok(vec![Box::new(Strongest { reading })])
+                Ok(vec![Box::new(Then(Strongest { reading }, Losses::default()))])
             }
             Some(model) if model.family == Family::Transactions => {
                 let mut checks: Vec<Box<dyn Check>> =

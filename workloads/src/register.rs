@@ -91,7 +91,11 @@ impl Register {
         }
         match consistency {
             "strongest" => {
-                Ok(vec![Box::new(Strongest { reading: Reading { initial: Value::Nil, realtime: true } })])
+                let reading = Reading { initial: Value::Nil, realtime: true };
+                Ok(vec![Box::new(crate::second_check::Then(
+                    Strongest { reading },
+                    durability::Losses::default(),
+                ))])
             }
             model => plain("register", model),
         }

@@ -24,12 +24,31 @@ fn sizes(top: &Path, device: Option<u64>) -> BTreeMap<PathBuf, u64> {
             }
             if about.is_dir() && path.iter().count() < DEPTH_MAX {
                 waiting.push(path);
-            } else if about.is_file() && about.len() > 0 && !is_passing(&path) && !is_of_runtime(&path) {
-                *sizes.entry(folder.clone()).or_default() += about.len();
+            } else if about.is_file() && about.len() > 0 && may_be_data(&path) {
+                *sizes.entry(folder.clone()).or_default() += size(&about);
             }
         }
     }
     sizes
+}
+
+/// The length of a file without most of its holes.
+fn size(about: &fs::Metadata) -> u64 {
+    about.len().min(about.blocks() * 512).max(1)
+}
+
+/// A folder named `log` may hold a write-ahead log.
+fn may_be_data(file: &Path) -> bool {
+    let plain = PathBuf::from_iter(file.iter().filter(|it| *it != "log" && *it != "logs"));
+    !is_passing(&plain) && !is_of_runtime(file) && !file.starts_with("var/log")
+}
+
+/// The bytes in a node's data directory, without the files that its description lists as `logs`.
+fn data_bytes(node: &Path) -> u64 {
+    let links = fs::read_dir(node).into_iter().flatten().flatten().map(|it| it.path());
+    let logs = links.filter(|it| it.is_symlink() && it.extension().is_some_and(|it| it == "log"));
+    let logged = logs.filter_map(|it| Some(size(&it.metadata().ok()?))).sum();
+    sizes(&node.join("data"), None).into_values().sum::<u64>().saturating_sub(logged)
 }
 
 /// Runtimes put their counters, unpacked libraries and compiled code into temporary folders.
@@ -40,14 +59,18 @@ fn is_of_runtime(file: &Path) -> bool {
         || STARTS.iter().any(|start| file.to_string_lossy().starts_with(start))
 }
 
-fn lasting(layer: &Path) -> impl Iterator<Item = String> {
-    sizes(layer, None).into_keys().map(|folder| Path::new("/").join(folder).display().to_string())
+/// A folder named `log` counts only if it has more than the data directory.
+fn lasting(layer: &Path, node: &Path) -> impl Iterator<Item = String> {
+    let all = sizes(layer, None)
+        .into_iter()
+        .filter(|(folder, bytes)| !is_passing(&folder.join("file")) || *bytes > data_bytes(node));
+    all.map(|(folder, _)| Path::new("/").join(folder).display().to_string())
 }
 
 /// Many programs leave something in a temporary folder, so one counts only if it has more than the data directory.
 fn has_more_than_data(folder: &Path, device: Option<u64>, node: &Path) -> bool {
     let bytes: u64 = sizes(folder, device).into_values().sum();
-    bytes > 0 && bytes > sizes(&node.join("data"), None).into_values().sum()
+    bytes > 0 && bytes > data_bytes(node)
 }
 
 /// Lists the folders with data in `layer`, which has what a node has written, before that is tidied up. `node` is its folder of the run.
@@ -56,7 +79,7 @@ pub fn record(layer: &Path, node: &Path) -> io::Result<()> {
         .into_iter()
         .chain(["/var/tmp"])
         .filter(|it| has_more_than_data(&layer.join(&it[1..]), None, node));
-    append(node, lasting(layer).chain(temporary.map(str::to_owned)))
+    append(node, lasting(layer, node).chain(temporary.map(str::to_owned)))
 }
 
 /// The same for the file systems in memory below the `root` of a running node.
@@ -81,5 +104,31 @@ fn append(node: &Path, folders: impl Iterator<Item = String>) -> io::Result<()> 
 pub fn folders(node: &Path) -> BTreeSet<String> {
     let list = Some(node.join(LIST)).filter(|it| it.symlink_metadata().is_ok_and(|about| about.is_file()));
     let listed = list.and_then(|it| fs::read_to_string(it).ok()).unwrap_or_default();
-    listed.lines().map(str::to_owned).chain(lasting(&node.join("written"))).collect()
+    listed.lines().map(str::to_owned).chain(lasting(&node.join("written"), node)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn logs_and_holes_hide_no_data() {
+        for (stored, expected) in [(1, &["/srv", "/tmp", "/var/lib/app/log"][..]), (900, &["/srv"])] {
+            let dir = tempfile::tempdir().unwrap();
+            let (node, layer) = (dir.path(), dir.path().join("layer"));
+            let outside = ["srv/a", "tmp/raft/log/1", "var/lib/app/log/1", "var/log/app.log", "run/app.pid"]
+                .map(|it| (layer.join(it), 99));
+            for (file, bytes) in
+                outside.into_iter().chain([(node.join("data/out"), 900), (node.join("data/db"), stored)])
+            {
+                fs::create_dir_all(file.parent().unwrap()).unwrap();
+                fs::write(&file, "x".repeat(bytes)).unwrap();
+                File::open(file).unwrap().sync_all().unwrap();
+            }
+            File::create(node.join("data/sparse")).unwrap().set_len(1 << 20).unwrap();
+            std::os::unix::fs::symlink(node.join("data/out"), node.join("out.log")).unwrap();
+            record(&layer, node).unwrap();
+            assert_eq!(Vec::from_iter(folders(node)), expected);
+        }
+    }
 }

@@ -59,8 +59,17 @@ pub struct LoggedError {
     pub error: Uncaught,
     /// Its bytes in the output.
     pub span: std::ops::Range<usize>,
-    /// Whether the runtime says that it has ended a thread, a task or a process. Otherwise the program may have handled it.
-    pub is_fatal: bool,
+    pub ended: Victim,
+}
+
+/// What an error has ended, as far as its report tells.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Victim {
+    /// The program may have handled it.
+    Nothing,
+    /// A thread or a task.
+    Thread,
+    Process,
 }
 
 /// A panic or an exception.

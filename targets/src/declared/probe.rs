@@ -99,3 +99,11 @@ pub(super) fn filled_in<'a>(text: &'a str, values: &BTreeMap<String, String>) ->
     let known = values.keys().cloned().collect();
     Template::parse(text, &known).map_or(Cow::Borrowed(text), |template| Cow::Owned(template.render(values)))
 }
+
+/// The `limit` of a command that may take longer than the default. The engine's own timeout grows too slowly for it.
+pub(super) fn raised_limit(probe: &ProbeOf) -> Option<Duration> {
+    match probe {
+        ProbeOf::Command { limit, .. } if *limit > Duration::from_secs(10) => Some(*limit),
+        _ => None,
+    }
+}

@@ -334,7 +334,11 @@ impl Described for Declared {
 
     fn health_limits(&self, node: usize) -> HealthLimits {
         let part = self.part(node);
-        part.image.as_ref().map(|image| image.health_limits(&part.definition.ready)).unwrap_or_default()
+        let mut limits =
+            part.image.as_ref().map(|image| image.health_limits(&part.definition.ready)).unwrap_or_default();
+        let probes = part.definition.ready.iter().chain(&part.definition.healed);
+        limits.timeout = limits.timeout.max(probes.filter_map(super::probe::raised_limit).sum());
+        limits
     }
 
     async fn leads(&self, node: usize, via: Via<'_>) -> bool {

@@ -18,7 +18,8 @@ const LISTED_MAX: usize = 10;
 type Step<'a> = (Op<'a>, Access<'a>);
 
 /// Finds final reads that lack an appended element, or return a value that an acknowledged write has replaced.
-/// Its fields say which orders the model demands of writes.
+/// Its fields say which orders the model demands of writes. The default demands none.
+#[derive(Default)]
 pub(crate) struct Losses {
     after_read_of_transaction: bool,
     after_read_of_process: bool,

@@ -24,7 +24,11 @@ const SETTLE: Duration = Duration::from_secs(10);
 pub(crate) fn settle(consistency: &str) -> Duration {
     let is_fresh =
         at_least(consistency, "linearizable") || at_least(consistency, "strong-snapshot-isolation");
-    if is_fresh || model(consistency).is_none() { Duration::ZERO } else { SETTLE }
+    if is_fresh || model(consistency).is_none() && consistency != "strongest" {
+        Duration::ZERO
+    } else {
+        SETTLE
+    }
 }
 
 /// Judges the final reads, given when they began. A stored run may lack the wait before them, and then cannot prove a loss.

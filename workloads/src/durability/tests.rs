@@ -13,7 +13,7 @@ fn number(value: i64) -> Value {
 }
 
 /// Transactions one after the other, and after a `pause` a final read.
-fn judged(consistency: &str, txns: &[Txn], pause: Duration, seen: Value) -> Valid {
+fn history(txns: &[Txn], pause: Duration, seen: Value) -> History {
     let step = |f: &str, value| Value::list([f.into(), 1.into(), value]);
     let begun = 1000 + pause.as_nanos() as u64;
     let main = (0..).step_by(2).zip(txns).map(|(time, (process, steps))| {
@@ -27,7 +27,11 @@ fn judged(consistency: &str, txns: &[Txn], pause: Duration, seen: Value) -> Vali
         }
     }
     builder.history_mut().phases.push(Phase { time: begun, name: "final".into() });
-    Losses::new(model(consistency).unwrap()).check(&builder.finish().unwrap(), &Budget::default()).valid
+    builder.finish().unwrap()
+}
+
+fn judged(consistency: &str, txns: &[Txn], pause: Duration, seen: Value) -> Valid {
+    Losses::new(model(consistency).unwrap()).check(&history(txns, pause, seen), &Budget::default()).valid
 }
 
 /// The definition: whether the transactions have an order that ends with `seen`, in which each comes after those that it has read
@@ -81,6 +85,14 @@ fn an_element_is_lost_only_after_the_wait() {
     assert_eq!(judged("read-committed", &txns, SETTLE, list(&[2, 1])), Valid::Yes);
     assert_eq!(judged("read-committed", &txns, SETTLE, list(&[2])), Valid::No);
     assert_eq!(judged("read-committed", &txns, SETTLE / 2, list(&[2])), Valid::Unknown);
+}
+
+#[test]
+fn the_search_for_the_strongest_model_finds_losses_too() {
+    let kind = crate::workloads().into_iter().find(|kind| kind.name == "append").unwrap();
+    let workload = (kind.build)(&serde_json::json!({})).unwrap();
+    let history = history(&[(0, vec![("append", 1)])], workload.settle("strongest"), Value::Nil);
+    assert_eq!(workload.checks("strongest").unwrap()[0].check(&history, &Budget::default()).valid, Valid::No);
 }
 
 #[test]

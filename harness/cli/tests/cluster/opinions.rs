@@ -30,6 +30,7 @@ pub fn tests() -> Vec<Test> {
             "a_dead_thread_of_a_verifier_leaves_no_verdict",
             threads::a_dead_thread_of_a_verifier_leaves_no_verdict,
         ),
+        Test::new("a_slow_probe_gets_its_limit", parts::a_slow_probe_gets_its_limit),
         Test::new("hunts_cut_the_power_early", notices::the_role_with_files_loses_power_first),
         Test::new("replays_doubt_a_crash", notices::the_replay_of_a_crash_passes_only_after_its_fix),
     ];

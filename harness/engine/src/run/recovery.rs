@@ -24,6 +24,8 @@ const ROUND_TIME: Duration = Duration::from_secs(8);
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
+const SILENT_CLIENT: &str = "the client sent nothing to any node after the probes had passed, so it or its library is stuck; it may \
+    keep a dead connection";
 
 /// How the phase has ended.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -50,10 +52,12 @@ impl ActiveRun<'_> {
         // A system may refuse to work with corrupted data.
         let is_spoilt = (0..deployment.nodes.len()).any(|node| deployment.excuses.is_spoilt(node));
         let (mut served, mut missed) = (None, Vec::new());
+        let mut traffic = None;
         if !is_spoilt && criteria.await_open().is_some() {
             if self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
+            traffic = Some(described::TrafficSince::now(deployment));
             missed = self.wait_for_workload(load).await?;
             self.trouble()?;
             served = Some(Instant::now());
@@ -89,6 +93,9 @@ impl ActiveRun<'_> {
             Recovery::Failed
         } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
             if !self.serves_new_connections(load).await? {
+                if traffic.and_then(|it| it.sent()) == Some(0) {
+                    self.note("warning", SILENT_CLIENT.to_owned());
+                }
                 return Ok(self.note_stall(criterion, misses, seconds));
             }
             let why = format!(

@@ -19,7 +19,7 @@ use crate::watch::crash_loops::CrashLoops;
 use crate::watch::last_words::LastWords;
 use crate::watch::notes::note_exit;
 use crate::watch::room::Room;
-use crate::watch::survived::Survived;
+use crate::watch::survived::{Explains, Survived};
 use crate::watch::tolerated;
 use crate::watch::twins::Twins;
 
@@ -85,9 +85,7 @@ impl Watched {
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
             let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
             let uncaught = output.uncaught(&deployment, index, &event);
-            if minded || uncaught.is_some() && !event.expected || tolerated::fatal(event.exit).is_some() {
-                survived.note_exit(index, event.at);
-            }
+            let message = uncaught.as_ref().filter(|_| !event.expected).map(|it| it.message.clone());
             let crash = match event.expected {
                 true => tolerated::note_stopped(&deployment, index, &event, serves),
                 false if excused && is_notable && !room.is_short() => {
@@ -96,6 +94,12 @@ impl Watched {
                 false => None,
             };
             let is_told = crash.is_some();
+            let is_shutdown = event.expected && event.exit != Exit::Signal(nix::libc::SIGKILL);
+            let explains =
+                (minded || is_told).then_some(Explains::All).or(message.clone().map(Explains::Only));
+            if let Some(explains) = explains.or(is_shutdown.then_some(Explains::Shutdown)) {
+                survived.note_exit(index, event.at, explains);
+            }
             if let Some(text) =
                 crash.filter(|text| warned.len() < WARNINGS_MAX && warned.insert(text.clone()))
             {
@@ -131,9 +135,10 @@ impl Watched {
                 }
                 if serves && by_role.is_some() && (failed || has_ports) && !is_told {
                     let (program, name) = (&event.program, node.name());
+                    let why = message.map(|it| format!(" ({it})")).unwrap_or_default();
                     let text =
-                        format!("`{program}` on {name} ended with {}; its role restarts it", event.exit);
-                    if warned.insert(text.clone()) {
+                        format!("`{program}` on {name} ended with {}{why}; its role restarts it", event.exit);
+                    if (why.is_empty() || warned.len() < WARNINGS_MAX) && warned.insert(text.clone()) {
                         warn(&deployment, text);
                     }
                 }

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use squall_facts::details::LoggedError;
+use squall_facts::details::{LoggedError, Victim};
 use squall_facts::notes::warning;
 
 use super::longlogs::{LOOK_EVERY, LongLogs};
@@ -21,7 +21,7 @@ const PIECE: u64 = 1 << 20;
 const MARGIN: u64 = 32 << 10;
 /// How many errors of a node are noted: of those that have ended something, and of the others.
 const FATAL_MAX: usize = 100;
-const OTHERS_MAX: usize = 3;
+const OTHERS_MAX: usize = 5;
 /// A program prints the error that ends it at most so long before its exit.
 const DYING: Duration = Duration::from_secs(1);
 
@@ -32,11 +32,22 @@ pub(crate) struct Survived {
     reported: Arc<Mutex<Vec<Reported>>>,
 }
 
-/// An exit that has its own note.
+/// An exit that may explain the errors just before it.
 #[derive(Debug)]
 struct Reported {
     node: usize,
     at: Instant,
+    explains: Explains,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Explains {
+    /// It is an anomaly or a crash itself.
+    All,
+    /// It is tolerated, and its note has this message.
+    Only(String),
+    /// The program was asked to stop, and may have closed what its threads were using.
+    Shutdown,
 }
 
 impl Survived {
@@ -44,18 +55,16 @@ impl Survived {
         self.served.get_or_init(Instant::now);
     }
 
-    pub fn note_exit(&self, node: usize, at: Instant) {
-        self.reported.lock().unwrap_or_else(PoisonError::into_inner).push(Reported { node, at });
+    pub fn note_exit(&self, node: usize, at: Instant, explains: Explains) {
+        self.reported.lock().unwrap_or_else(PoisonError::into_inner).push(Reported { node, at, explains });
     }
 
-    /// Whether an error that was first `seen` in the log then belongs to such an exit.
-    fn is_reported(&self, node: usize, seen: Option<Instant>) -> bool {
-        let is_near = |at: Instant| seen.is_none_or(|seen| at <= seen + DYING && seen <= at + 2 * LOOK_EVERY);
-        self.reported
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .iter()
-            .any(|it| it.node == node && is_near(it.at))
+    /// Whether there was such an exit when an error was first `seen` in the log.
+    fn has_exit(&self, node: usize, seen: Option<Instant>, explains: &Explains) -> bool {
+        let is_near =
+            |at: Instant| seen.is_some_and(|seen| at <= seen + DYING && seen <= at + 2 * LOOK_EVERY);
+        let all = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter().any(|it| it.node == node && it.explains == *explains && is_near(it.at))
     }
 
     /// Reads all logs, after the programs have ended.
@@ -82,18 +91,23 @@ impl Survived {
         for log in logscan::files(deployment.nodes[node].log_dir())? {
             let file = log.file_name().unwrap_or_default().to_string_lossy();
             let program = file.trim_end_matches(logscan::ERASED).trim_end_matches(".log");
-            read(target, &log, |report, end, LoggedError { error, is_fatal, .. }| {
+            read(target, &log, |report, end, LoggedError { error, ended, .. }| {
                 // A file under `logs` has no times, because it may have been rotated.
                 let seen = logs.written(&log, end).filter(|_| !file.ends_with(logscan::ERASED));
                 let is_trouble = logs.patterns().iter().any(|it| report.contains(&it.text));
-                if is_trouble || self.is_reported(node, seen) {
+                let has_exit = |explains| self.has_exit(node, seen, &explains);
+                if is_trouble || has_exit(Explains::All) || has_exit(Explains::Only(error.message.clone())) {
                     return;
                 }
+                // A process may be started again until what it needs is up. Nothing starts a thread again.
+                let serves = |at| at >= *served || ended == Victim::Thread;
+                let is_fatal = ended != Victim::Nothing;
                 let is_excused = error.is_outage
+                    || ended == Victim::Thread && has_exit(Explains::Shutdown)
                     || seen.map_or(deployment.excuses.ever(node), |seen| {
-                        [seen - LOOK_EVERY, seen].into_iter().any(|at| {
-                            tolerated::reason_to_abort(deployment, node, at, at >= *served).is_some()
-                        })
+                        [seen - LOOK_EVERY, seen]
+                            .into_iter()
+                            .any(|at| tolerated::reason_to_abort(deployment, node, at, serves(at)).is_some())
                     });
                 let (message, kind) =
                     (&error.message, error.message.replace(|c: char| c.is_ascii_digit(), ""));
@@ -101,10 +115,16 @@ impl Survived {
                     if fatal.len() < FATAL_MAX && fatal.insert(kind) {
                         tolerated::note_part(deployment, node, program, message);
                     }
-                } else if (is_fatal || !error.is_outage) && others.len() < OTHERS_MAX && others.insert(kind) {
-                    let text = format!(
-                        "`{program}` on {name} went on after an error ({message}); if that is a bug, add it to `trouble`"
-                    );
+                } else if (is_fatal || !error.is_outage) && others.len() <= OTHERS_MAX && others.insert(kind)
+                {
+                    let text = match others.len() > OTHERS_MAX {
+                        true => {
+                            format!("the logs of {name} have further kinds of errors, which are not listed")
+                        }
+                        false => format!(
+                            "`{program}` on {name} logged an error ({message}); if that is a bug, add it to `trouble`"
+                        ),
+                    };
                     deployment.recorder.tell(warning(Some(&name), text));
                 }
             })?;

@@ -22,7 +22,7 @@ const SIGNALLED: i32 = 128;
 const WRAPPER_DELAY: Duration = Duration::from_secs(1);
 
 /// The number and the name of the signal, if a crash has caused this exit.
-pub(super) fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
+fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
     let signal = match exit {
         Exit::Signal(signal) => signal,
         Exit::Code(code) => code - SIGNALLED,
@@ -180,9 +180,8 @@ pub(crate) fn note_children(
 /// Records that a panic or an exception has ended a thread, a task or a child of a program.
 pub(super) fn note_part(deployment: &Deployment, node: usize, program: &str, message: &str) {
     let node = deployment.name(node);
-    let text = format!(
-        "a thread or a child of `{program}` on {node} ended with an error ({message}); its node went on"
-    );
+    let text =
+        format!("an error has reached the top of a thread or a process of `{program}` on {node} ({message})");
     deployment
         .recorder
         .tell(Tolerated { program, crash: None, panic: Some(message) }.note(Some(&node), &text));

@@ -65,7 +65,7 @@ impl<'a> TrafficSince<'a> {
             .is_some_and(|now| now.replies > self.before.replies && now.content <= self.before.content)
     }
 
-    fn sent(&self) -> Option<u64> {
+    pub(crate) fn sent(&self) -> Option<u64> {
         Some(count(self.deployment)?.sent.saturating_sub(self.before.sent))
     }
 }

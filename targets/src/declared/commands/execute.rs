@@ -63,6 +63,8 @@ pub(super) struct Execution {
     pub invoked: Option<Event>,
     /// Whether the description itself says that it has a wrong answer.
     pub is_declared_wrong: bool,
+    /// The worst error in its output, with the message, if it has passed.
+    pub hidden: Option<(super::outcome::Hidden, String)>,
     /// The node on which it ran, or whose placeholders it had.
     pub node: usize,
     /// Its traffic, if the network has seen it and its causes depend on it.
@@ -80,6 +82,7 @@ impl Execution {
             cases: Vec::new(),
             has_failed_cases: false,
             is_declared_wrong: false,
+            hidden: None,
             node: 0,
             timeline: None,
         }
@@ -87,7 +90,10 @@ impl Execution {
 
     /// The panics and exceptions that have ended its threads or children.
     pub fn deaths(&self) -> impl Iterator<Item = squall_facts::details::Uncaught> + use<> {
-        super::suite::logged_errors(&self.whole).into_iter().filter(|it| it.is_fatal).map(|it| it.error)
+        super::suite::logged_errors(&self.whole)
+            .into_iter()
+            .filter(|it| it.ended != squall_facts::details::Victim::Nothing)
+            .map(|it| it.error)
     }
 
     /// Its failed cases, the worst first.

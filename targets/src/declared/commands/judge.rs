@@ -11,6 +11,7 @@ use squall_facts::notes::{Property, TemplateCommands};
 
 use super::execute::{Ended, Execution};
 use super::failures::{Seen, failed_cases};
+use super::outcome::Hidden;
 use super::plan::Inventory;
 use super::settings::TestOf;
 use super::suite::{Case, Cause, State};
@@ -47,8 +48,8 @@ struct Tally {
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
     failures: Seen,
-    /// Whether one has passed although a thread or a child of it had died.
-    has_hidden_death: bool,
+    /// The worst error that one had although it passed.
+    hidden: Option<Hidden>,
 }
 
 pub(super) struct Judge {
@@ -202,7 +203,11 @@ impl Judge {
         match execution.ended {
             Ended::Passed => {
                 (tally.passed, tally.is_failing) = (tally.passed + 1, false);
-                tally.has_hidden_death = tally.has_hidden_death || self.warn_of_death(name, execution, true);
+                let hidden = execution.hidden.as_ref().map(|(it, _)| *it).filter(|it| *it != Hidden::Outage);
+                if hidden > tally.hidden {
+                    tally.hidden = hidden;
+                    self.tell_hidden(name, execution, Hidden::Assertion);
+                }
                 if tally.passed == 1 {
                     self.satisfy(DRIVER, name);
                     self.warn_of_skips(name, execution);
@@ -247,7 +252,7 @@ impl Judge {
         match execution.ended {
             Ended::Passed => {
                 self.satisfy(kind, name);
-                self.warn_of_death(name, execution, false);
+                self.tell_hidden(name, execution, Hidden::Death);
                 self.warn_of_skips(name, execution);
             }
             Ended::Failed(_) if self.is_broken_test(execution) => {
@@ -284,14 +289,17 @@ impl Judge {
             && tallies.values().all(never_worked)
     }
 
-    /// Warns if a command has passed although a part of it has died. Returns whether it has warned.
-    fn warn_of_death(&self, name: &str, execution: &Execution, meets_faults: bool) -> bool {
-        let Some(error) = execution.deaths().find(|it| !it.is_outage || !meets_faults) else { return false };
-        self.properties.warn(format!(
-            "{UNTESTED}a part of `{name}`, which exited with 0 although a thread or a child of it had died ({}); let it fail then",
-            error.message
-        ));
-        true
+    /// Tells of an error behind the exit code 0. From `doubted` on it makes the run `unknown`.
+    fn tell_hidden(&self, name: &str, execution: &Execution, doubted: Hidden) {
+        match &execution.hidden {
+            Some((weight, message)) if *weight >= doubted => {
+                self.expect(UNCLEAR, name, &format!("it exited with 0, but a thread or a process of it had died: {message}"));
+            }
+            Some((_, message)) => self.properties.warn(format!(
+                "`{name}` exited with 0 after an error ({message}); if that has cut a check short, let it fail then"
+            )),
+            None => {}
+        }
     }
 
     fn warn_of_skips(&self, name: &str, execution: &Execution) {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use squall_cluster::Exit;
+use squall_facts::details::{LoggedError, Uncaught, Victim};
 
 use super::evidence::weigh;
 use super::execute::{Ended, Execution};
@@ -33,6 +34,18 @@ pub(super) struct Traces {
     pub may_have_leftovers: bool,
     /// Whether it has ended before any fault.
     pub is_calm: bool,
+}
+
+/// An error in the output of a command that has passed, from the least suspicious.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Hidden {
+    /// An outage has ended a thread or a process.
+    Outage,
+    /// It may have been handled or expected.
+    Error,
+    /// Another error has ended one.
+    Death,
+    Assertion,
 }
 
 /// Reads the executions of one run.
@@ -85,9 +98,7 @@ impl Reader {
         }
         let is_suite = !cases.is_empty();
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
-        let has_died = !self.rules.has_exit_codes()
-            && !is_suite
-            && [&stdout, &stderr].into_iter().any(|it| ends_in_assertion(it) || has_fatal_assertion(it));
+        let has_died = execution.ended == Ended::Passed && self.find_hidden(execution, is_suite);
         if execution.ended == Ended::Passed && (has_failure || has_died) {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
@@ -130,6 +141,28 @@ impl Reader {
         }
     }
 
+    /// Looks for an error behind the exit code 0: one of a thread, of a program in a pipe, or of an attempt that was repeated.
+    /// Only the description can tell these apart. Returns whether it calls one a wrong answer.
+    fn find_hidden(&self, execution: &mut Execution, is_suite: bool) -> bool {
+        for LoggedError { error: Uncaught { message, is_outage }, ended, .. } in
+            suite::logged_errors(&execution.whole)
+        {
+            let (case, is_fatal) = (Case::failed("", vec![message.clone()]), ended != Victim::Nothing);
+            let weight = match (self.rules.cause(&case.messages, None), Sign::of(&case)) {
+                (Some(Cause::WrongAnswer), _) => return true,
+                (Some(Cause::Outage), _) => continue,
+                (_, Sign::Assertion | Sign::Mixed) if is_fatal => Hidden::Assertion,
+                _ if is_outage && is_fatal => Hidden::Outage,
+                _ if is_outage => continue,
+                // A suite may test what a dying thread does.
+                _ if is_fatal && !is_suite => Hidden::Death,
+                _ => Hidden::Error,
+            };
+            execution.hidden = execution.hidden.take().max(Some((weight, message)));
+        }
+        false
+    }
+
     /// Removes the failed attempts of cases that wait for something by being retried, and have passed in the end.
     fn drop_polls(&self, cases: &mut Vec<Case>, is_usual: bool) {
         let passed = cases.iter().filter(|it| it.state == State::Passed && it.span.is_some());
@@ -163,16 +196,10 @@ impl Reader {
     }
 }
 
-/// Whether a script of Python or Node.js has died of an assertion, whose exit code a pipe may have hidden.
+/// Whether a script of Python or Node.js has died of an assertion.
 fn ends_in_assertion(text: &str) -> bool {
     let has_trace = text.contains("Traceback (most recent call last)") || text.contains("\nNode.js v");
     has_trace && suite::messages(text).last().is_some_and(|last| last.starts_with("AssertionError"))
-}
-
-/// Whether an assertion has ended a thread or a child, which does not change the exit code.
-fn has_fatal_assertion(text: &str) -> bool {
-    let is_assertion = |message: &str| message.trim_start_matches("java.lang.").starts_with("AssertionError");
-    suite::logged_errors(text).iter().any(|it| it.is_fatal && is_assertion(&it.error.message))
 }
 
 /// The names and the last messages of failed cases.

@@ -157,3 +157,9 @@ pub fn a_verifier_cannot_swallow_a_segmentation_fault() {
     let done = project.squall(1, "run target.yaml");
     assert!(done.json.to_string().contains("exit code 0, but `sh` died of SIGSEGV"), "{}", done.json);
 }
+
+pub fn a_slow_probe_gets_its_limit() {
+    let project =
+        Project::with("", json!({"roles": {"db": {"healed": {"command": "sleep 8", "limit": "20s"}}}}));
+    project.squall(0, "run campaign.yaml --provider simulated");
+}

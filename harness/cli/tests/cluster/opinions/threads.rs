@@ -29,11 +29,15 @@ pub fn a_dead_thread_of_a_node_is_a_crash() {
 }
 
 pub fn a_dead_thread_of_a_check_is_told() {
-    let project =
-        Project::with("", json!({"test": {"workload": REQUEST, "finally": format!("{REQUEST}; {SCRIPT}")}}));
-    for (statement, code, says) in
-        [("assert 1 == 2", 1, "exit code 0"), ("{}[7]", 0, "had died (KeyError: 7)")]
-    {
+    let test = json!({"workload": REQUEST, "finally": format!("{REQUEST}; {SCRIPT}"), "wrong_answer": "lost", "outage": "not yet"});
+    let project = Project::with("", json!({ "test": test }));
+    for (statement, code, says) in [
+        ("assert 0, 'lost'", 1, "exit code 0"),
+        ("assert 0", 2, "had died: AssertionError in work"),
+        ("{}[7]", 2, "had died: KeyError: 7"),
+        ("raise TimeoutError", 0, "exited with 0 after an error"),
+        ("assert 0, 'not yet'", 0, r#""warnings":[]"#),
+    ] {
         dies(&project, statement);
         let done = project.squall(code, "run campaign.yaml --provider simulated");
         assert!(done.json.to_string().contains(says), "{}", done.json);

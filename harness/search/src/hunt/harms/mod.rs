@@ -262,5 +262,8 @@ impl Trials<'_> {
 }
 
 fn out_of_time(harm: Harm) -> HarmResult {
-    HarmResult { out_of_time: true, ..HarmResult::not_tried(harm, "the time for the harms was too short (a tenth of `--time-limit`)") }
+    HarmResult {
+        out_of_time: true,
+        ..HarmResult::not_tried(harm, "the time for the harms was too short (a tenth of `--time-limit`)")
+    }
 }

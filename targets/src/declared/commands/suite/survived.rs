@@ -1,8 +1,10 @@
 //! Finds the panics and exceptions in the output of a program that went on, such as those of its threads and children.
 
-use squall_facts::details::{LoggedError, Uncaught};
+use std::borrow::Cow;
 
-use super::uncaught::{TRACEBACK, go, judged, node, python_at, rust};
+use squall_facts::details::{LoggedError, Uncaught, Victim};
+
+use super::uncaught::{TRACEBACK, go, is_from_top, judged, node, python_at, rust};
 
 /// A report is read up to this length.
 const REPORT_BYTES: usize = 32 << 10;
@@ -24,13 +26,15 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
     let boundary = |from| (from..=output.len()).find(|at| output.is_char_boundary(*at));
     let before = &output[boundary(start.saturating_sub(REPORT_BYTES))?..start];
     let rest = &output[start..boundary(output.len().min(start + REPORT_BYTES))?];
-    let found = |length: usize, is_fatal, error: Option<Uncaught>| {
-        Some(LoggedError { span: start..start + length, is_fatal, error: error? })
+    let found = |length: usize, ended, error: Option<Uncaught>| {
+        Some(LoggedError { span: start..start + length, ended, error: error? })
     };
-    if line.contains(TRACEBACK) {
-        let chain = python_chain(rest);
-        let (message, causes) = python_at(chain, chain.rfind(TRACEBACK)?)?;
-        found(chain.len(), announces_python_death(before), judged(&message, &causes))
+    let thread = || {
+        if line.contains("'main'") || line.contains("\"main\"") { Victim::Process } else { Victim::Thread }
+    };
+    if let Some((lead, _)) = line.split_once(TRACEBACK) {
+        let (length, (message, causes), is_whole) = python(rest, lead)?;
+        found(length, python_victim(before, is_whole), judged(&message, &causes))
     } else if let Some((_, named)) = line.split_once("Exception in thread \"") {
         // A message may have several lines.
         let head = rest.find("\n\tat ").filter(|at| rest[..*at].lines().count() < 6);
@@ -39,7 +43,7 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
         let causes = trace.lines().filter_map(|it| it.strip_prefix("Caused by: ")).map(str::to_owned);
         found(
             head + trace.len(),
-            true,
+            thread(),
             judged(
                 named.rsplit("Exception in thread \"").next()?.split_once("\" ")?.1,
                 &Vec::from_iter(causes),
@@ -47,21 +51,21 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
         )
     } else if line.contains("thread '") && line.contains(" panicked at ") {
         let length = rest.split_inclusive('\n').take(2).map(str::len).sum();
-        found(length, true, judged(&rust(&rest[..length])?, &[]))
+        found(length, thread(), judged(&rust(&rest[..length])?, &[]))
     } else if line.starts_with("panic: ") || line.starts_with("fatal error: ") {
         let (head, stacks) = rest.split_once("\n\n")?;
         let is_report = stacks.starts_with("goroutine ") && head.lines().count() < 6;
         let report = rest.get(..head.len() + "\n\ngoroutine ".len()).filter(|_| is_report)?;
-        found(head.len(), true, judged(&go(report)?, &[]))
+        found(head.len(), Victim::Process, judged(&go(report)?, &[]))
     } else if let Some((_, served)) = line.split_once("http: panic serving ") {
-        found(line.len(), false, judged(served.split_once(": ")?.1, &[]))
+        found(line.len(), Victim::Nothing, judged(served.split_once(": ")?.1, &[]))
     } else if line.starts_with("Node.js v")
         && line.split_whitespace().count() == 2
         && before.ends_with("\n\n")
     {
         let span = start - before.len() + before.rfind("^\n")?..start + line.len();
         let (message, causes) = node(&output[span.clone()])?;
-        Some(LoggedError { span, is_fatal: true, error: judged(&message, &causes)? })
+        Some(LoggedError { span, ended: Victim::Process, error: judged(&message, &causes)? })
     } else {
         None
     }
@@ -72,33 +76,54 @@ fn leading(text: &str, mut belongs: impl FnMut(&str) -> bool) -> &str {
     &text[..text.split_inclusive('\n').take_while(|line| belongs(line)).map(str::len).sum()]
 }
 
-/// The traceback at the start of a text, with those of the exceptions that it has led to.
-fn python_chain(text: &str) -> &str {
+/// The length of the report at the start of a text, its exception with the causes, and whether that has reached the top of its
+/// program. `lead` precedes its heading. A test runner or a supervisor may put that before every line.
+fn python(text: &str, lead: &str) -> Option<(usize, (String, Vec<String>), bool)> {
+    let margin = lead.trim_end_matches("  + Exception Group ");
+    let has_margin = !margin.is_empty() && text.lines().nth(1)?.starts_with(margin);
+    let plain: Cow<'_, str> = match has_margin {
+        true => text.split_inclusive('\n').map(|line| line.strip_prefix(margin).unwrap_or(line)).collect(),
+        false => text.into(),
+    };
+    let (chain, last) = python_chain(&plain)?;
+    let length = text.split_inclusive('\n').take(chain.lines().count()).map(str::len).sum();
+    Some((length, python_at(chain, last)?, is_from_top(&chain[last..])))
+}
+
+/// The traceback at the start of a text with those of the exceptions that it has led to, and where the last of them begins.
+fn python_chain(text: &str) -> Option<(&str, usize)> {
     const LINKS: [&str; 2] =
         ["\nThe above exception was the direct cause", "\nDuring handling of the above exception"];
-    let mut end = 0;
+    let mut start = text.find(TRACEBACK)?;
     loop {
-        let mut unindented = 0;
-        // The first of these is the heading, and the second the exception.
-        end += leading(&text[end..], |line| {
-            unindented += usize::from(!line.starts_with(' '));
-            unindented <= 2
-        })
-        .len();
+        // The heading is not indented. Nor is the exception, unless it is a group.
+        let (most, mut unindented) = (if text[..start].ends_with("Group ") { 1 } else { 2 }, 0);
+        let end = start
+            + leading(&text[start..], |line| {
+                let has_ended = unindented == 2 || line.trim().is_empty();
+                unindented += usize::from(!line.starts_with(' '));
+                unindented <= most && !has_ended && !line.starts_with("  + Exception Group ")
+            })
+            .len();
         let next = text[end..].find(TRACEBACK).filter(|at| text[end..end + at].lines().count() < 8);
         match next.filter(|at| LINKS.iter().any(|link| text[end..end + at].contains(link))) {
-            Some(at) => end += at,
-            None => return &text[..end],
+            Some(at) => start = end + at,
+            None => return Some((&text[..end], start)),
         }
     }
 }
 
-/// Whether the text before a traceback says that it has ended a thread, a process or a task. Programs also print what they have handled.
-fn announces_python_death(before: &str) -> bool {
-    let line = before.lines().next_back().unwrap_or_default();
-    let is_process = line.starts_with("Process ") && line.split(' ').count() == 2 && line.contains('-');
-    (line.contains("Exception in thread ") || is_process) && line.ends_with(':')
-        || line.starts_with("future: <Task finished")
+/// The line before a traceback says what it has ended, or is that of a logger. Python adds none for a whole program.
+fn python_victim(before: &str, is_from_top: bool) -> Victim {
+    let line = before.trim_end().lines().next_back().unwrap_or_default().trim_start();
+    let is_process = line.starts_with("Process ") && line.split(' ').count() == 2 && line.ends_with(':');
+    if line.contains("Exception in thread ") || line.contains("future: <Task finished") {
+        Victim::Thread
+    } else if is_process || is_from_top && !line.contains("ERROR") && !line.contains("WARNING") {
+        Victim::Process
+    } else {
+        Victim::Nothing
+    }
 }
 
 #[cfg(test)]
@@ -108,12 +133,22 @@ mod tests {
     fn read(output: &str) -> Vec<(String, bool, bool)> {
         logged_errors(output)
             .into_iter()
-            .map(|it| (it.error.message, it.is_fatal, it.error.is_outage))
+            .map(|it| (it.error.message, it.ended != Victim::Nothing, it.error.is_outage))
             .collect()
     }
 
     fn traceback(error: &str) -> String {
         format!("{TRACEBACK}\n  File \"app.py\", line 3, in run\n    serve()\n{error}\n")
+    }
+
+    fn behind(margin: &str, error: &str) -> String {
+        traceback(error).lines().flat_map(|line| [margin, line, "\n"]).collect()
+    }
+
+    #[test]
+    fn the_class_and_the_function_tell_errors_apart() {
+        assert!(!read(&traceback("AttributeError: no attribute 'disconnected'"))[0].2);
+        assert_eq!(read(&traceback("AssertionError"))[0].0, "AssertionError in run");
     }
 
     #[test]
@@ -125,6 +160,16 @@ mod tests {
             );
             for (is_fatal, report) in [
                 (false, traceback(error)),
+                (true, traceback(error).replace("in run", "in <module>")),
+                (true, format!("Warning: Exception in thread Thread-1\n  \n{}", behind("  ", error))),
+                (true, format!("web | Exception in thread Thread-1:\n{}", behind("web | ", error))),
+                (
+                    false,
+                    format!(
+                        "  + Exception Group {TRACEBACK}\n  |   File \"a.py\", line 1, in run\n  | ExceptionGroup: one\n  +-+- 1 -\n{}    +---\n",
+                        behind("    | ", error)
+                    ),
+                ),
                 (true, format!("Exception in thread Thread-1 (run):\n{handled}{}", traceback(error))),
                 (true, format!("Process Process-2:\n{}", traceback(error))),
                 (

@@ -19,23 +19,53 @@ pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught>
 }
 
 pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
-    let is_outage =
-        causes.iter().map(String::as_str).chain([message]).any(|it| shown_by(it, None) == Sign::Outage);
+    let is_outage = causes.iter().map(String::as_str).chain([message]).any(is_outage);
     Some(Uncaught { message: message.lines().next()?.chars().take(300).collect(), is_outage })
 }
 
+/// Some classes mean a bug, whatever names their message quotes.
+fn is_outage(message: &str) -> bool {
+    const BUGS: [&str; 9] = [
+        "AttributeError",
+        "EOFError: Ran out of input",
+        "IndexError",
+        "KeyError",
+        "NameError",
+        "ReferenceError",
+        "TypeError: Cannot ",
+        "UnboundLocalError",
+        "java.lang.NullPointerException",
+    ];
+    shown_by(message, None) == Sign::Outage && !BUGS.iter().any(|class| message.starts_with(class))
+}
+
 /// A traceback begins where its exception was caught, so that of an uncaught one begins at the top of the program.
+pub(super) fn is_from_top(traceback: &str) -> bool {
+    let frame = traceback.lines().nth(1).unwrap_or_default();
+    frame.ends_with(", in <module>") || frame.ends_with(", in _run_module_as_main")
+}
+
 fn python(output: &str) -> Option<(String, Vec<String>)> {
-    let is_whole = |at: &usize| {
-        let frame = output[*at..].lines().nth(1).unwrap_or_default();
-        frame.ends_with(", in <module>") || frame.ends_with(", in _run_module_as_main")
-    };
-    python_at(output, output.rmatch_indices(TRACEBACK).map(|(at, _)| at).find(is_whole)?)
+    python_at(
+        output,
+        output.rmatch_indices(TRACEBACK).map(|(at, _)| at).find(|at| is_from_top(&output[*at..]))?,
+    )
+}
+
+/// The exception of the traceback at the start of a text. One without a message is told from others by its function.
+fn exception(text: &str) -> Option<String> {
+    let message = messages(text).into_iter().next()?;
+    let frames = text.lines().skip(1).take_while(|line| line.starts_with(' '));
+    let function = frames.filter_map(|it| it.strip_prefix("  File ")?.rsplit_once(", in ")).last();
+    let (first, rest) = message.split_at(message.find('\n').unwrap_or(message.len()));
+    Some(match function.filter(|_| !first.contains(':')) {
+        Some((_, function)) => format!("{first} in {function}{rest}"),
+        None => message,
+    })
 }
 
 /// The exception of the traceback at `start`, and its causes.
 pub(super) fn python_at(output: &str, start: usize) -> Option<(String, Vec<String>)> {
-    let exception = |text: &str| messages(text).into_iter().next();
     let (mut before, report) = output.split_at(start);
     if before.ends_with("Exception Group ") {
         let lines = report.lines().map(|line| line.split_once("| ").map_or(line, |(_, rest)| rest));

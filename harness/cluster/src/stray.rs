@@ -47,8 +47,14 @@ fn may_be_data(file: &Path) -> bool {
 fn data_bytes(node: &Path) -> u64 {
     let links = fs::read_dir(node).into_iter().flatten().flatten().map(|it| it.path());
     let logs = links.filter(|it| it.is_symlink() && it.extension().is_some_and(|it| it == "log"));
-    let logged = logs.filter_map(|it| Some(size(&it.metadata().ok()?))).sum();
-    sizes(&node.join("data"), None).into_values().sum::<u64>().saturating_sub(logged)
+    // In a simulation the links have the run's folder at another place.
+    let own = Path::new(node.file_name().unwrap_or_default()).join("data");
+    let logged = logs.filter_map(|link| {
+        let file = link.read_link().ok()?;
+        let below = file.strip_prefix(file.ancestors().find(|it| it.ends_with(&own))?).ok()?;
+        Some(size(&node.join("data").join(below).symlink_metadata().ok()?))
+    });
+    sizes(&node.join("data"), None).into_values().sum::<u64>().saturating_sub(logged.sum())
 }
 
 /// Runtimes put their counters, unpacked libraries and compiled code into temporary folders.

@@ -110,6 +110,12 @@ TWISTS: dict[str, Twist] = {
         {"bug": "no-flush", "in": "db"},
         needs="power-loss",
     ),
+    "no-flush-after-a-stop": Twist(
+        {**KEPT, "trial": "hunt", "form": "plain", "sync": "fsync fdatasync"},
+        {"bug": "no-flush", "in": "db", "when": "stopped"},
+        needs="power-loss",
+        weight=1,
+    ),
     "no-flush-in-a-short-hunt": Twist(
         {**KEPT, "trial": "hunt", "side": "none idle", "split": "whole"},
         {"bug": "no-flush", "in": "db"},

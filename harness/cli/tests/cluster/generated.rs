@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 73] = [
+const NIGHTLY: [(&str, &str, &str); 74] = [
+    ("power_loss_after_a_stop", "1-2", "twist=no-flush-after-a-stop trial=hunt shrinks=no"),
     ("panics_of_children", "1-2", "twist=child-panics trial=hunt members=none apps=0 shrinks=no"),
     (
         "data_in_memory_on_local",

@@ -62,10 +62,13 @@ void mark(const char *file) {
 bool has_bug(const char *bug) { return is("bug", bug) || is("accepted", bug); }
 
 /* Whether this bug strikes now. The first time is logged, which tells a missed bug from one that never struck. */
+static bool was_stopped;
+
 bool sabotaged(const char *bug) {
     static bool has_struck;
     if (!has_bug(bug) || strcmp(setting("in", own_part), own_part)) return false;
     if (is("when", "restarted") && !is_restarted) return false;
+    if (is("when", "stopped") && !was_stopped) return false;
     if (is("when", "first-life") && is_restarted) return false;
     /* A restart gives no new grace, or one right before the final checks would cure a hang. */
     if (is("when", "later") && !is_restarted && now_ms() - born < 1000) return false;
@@ -90,12 +93,14 @@ static void *crash(void *unused) {
 
 static void stop(int signal) {
     if (sabotaged("aborts-at-a-stop")) abort();
+    if (is("when", "stopped")) close(creat("stopped", 0644));
     _exit(signal == SIGTERM ? 0 : 1);
 }
 
 void begin_life(const char *part) {
     own_part = part;
     signal(SIGTERM, stop);
+    was_stopped = is("when", "stopped") && !unlink("stopped");
     if (setting("creates", NULL)) mark(setting("creates", NULL));
     char *needs = strdup(setting("needs", ""));
     for (char *file; (file = strsep(&needs, ","));)

@@ -243,6 +243,11 @@ impl Scenario {
             Scenario::Filled => storage::late_crashes(faults, plan, dice),
             Scenario::Blackout => {
                 storage::crash_all("power-loss", &[0.4, 0.9], plan);
+                // A store may open its files in another way after a clean shutdown.
+                const STOPS: &str = "blackout.stops";
+                if faults.has("stop") && !dice.is_pinned_without(&[STOPS]) && dice.chance(STOPS, 0.5) {
+                    storage::crash_all("stop", &[0.6], plan);
+                }
                 Some(())
             }
             Scenario::Crashes => crashes(faults, plan, dice),

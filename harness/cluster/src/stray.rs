@@ -37,10 +37,13 @@ fn size(about: &fs::Metadata) -> u64 {
     about.len().min(about.blocks() * 512).max(1)
 }
 
-/// A folder named `log` may hold a write-ahead log.
+/// Folders named `log` or `cache` may hold data, such as the numbered segments of a write-ahead log.
 fn may_be_data(file: &Path) -> bool {
-    let plain = PathBuf::from_iter(file.iter().filter(|it| *it != "log" && *it != "logs"));
-    !is_passing(&plain) && !is_of_runtime(file) && !file.starts_with("var/log")
+    let plain =
+        PathBuf::from_iter(file.iter().filter(|it| !["log", "logs", "cache"].iter().any(|name| it == name)));
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let is_text = file.starts_with("var/log") && name.contains("log") && !name.starts_with('0');
+    !is_passing(&plain) && !is_of_runtime(file) && !is_text
 }
 
 /// The bytes in a node's data directory, without the files that its description lists as `logs`.
@@ -65,7 +68,7 @@ fn is_of_runtime(file: &Path) -> bool {
         || STARTS.iter().any(|start| file.to_string_lossy().starts_with(start))
 }
 
-/// A folder named `log` counts only if it has more than the data directory.
+/// A folder named `log` or `cache` counts only if it has more than the data directory.
 fn lasting(layer: &Path, node: &Path) -> impl Iterator<Item = String> {
     let all = sizes(layer, None)
         .into_iter()
@@ -73,18 +76,17 @@ fn lasting(layer: &Path, node: &Path) -> impl Iterator<Item = String> {
     all.map(|(folder, _)| Path::new("/").join(folder).display().to_string())
 }
 
-/// Many programs leave something in a temporary folder, so one counts only if it has more than the data directory.
-fn has_more_than_data(folder: &Path, device: Option<u64>, node: &Path) -> bool {
+/// Many programs leave a little in `/tmp`, and much in shared memory. That counts only if the data directory has less.
+fn has_data(folder: &Path, device: Option<u64>, node: &Path) -> bool {
+    const LITTLE: u64 = 4096;
     let bytes: u64 = sizes(folder, device).into_values().sum();
-    bytes > 0 && bytes > data_bytes(node)
+    bytes > LITTLE && folder.ends_with("tmp") || bytes > 0 && bytes > data_bytes(node)
 }
 
 /// Lists the folders with data in `layer`, which has what a node has written, before that is tidied up. `node` is its folder of the run.
 pub fn record(layer: &Path, node: &Path) -> io::Result<()> {
-    let temporary = PRIVATE
-        .into_iter()
-        .chain(["/var/tmp"])
-        .filter(|it| has_more_than_data(&layer.join(&it[1..]), None, node));
+    let temporary =
+        PRIVATE.into_iter().chain(["/var/tmp"]).filter(|it| has_data(&layer.join(&it[1..]), None, node));
     append(node, lasting(layer, node).chain(temporary.map(str::to_owned)))
 }
 
@@ -92,7 +94,7 @@ pub fn record(layer: &Path, node: &Path) -> io::Result<()> {
 pub fn record_memory(root: &Path, node: &Path) -> io::Result<()> {
     let temporary = PRIVATE.into_iter().filter(|it| {
         let folder = root.join(&it[1..]);
-        folder.metadata().is_ok_and(|about| has_more_than_data(&folder, Some(about.dev()), node))
+        folder.metadata().is_ok_and(|about| has_data(&folder, Some(about.dev()), node))
     });
     append(node, temporary.map(str::to_owned))
 }

@@ -67,7 +67,7 @@ pub struct LoggedError {
 pub enum Victim {
     /// The program may have handled it.
     Nothing,
-    /// A thread or a task.
+    /// A thread, a task, or a worker of `multiprocessing`.
     Thread,
     Process,
 }

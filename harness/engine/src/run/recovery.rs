@@ -24,6 +24,7 @@ const ROUND_TIME: Duration = Duration::from_secs(8);
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
+const COMMAND_LIMIT: Duration = Duration::from_secs(10);
 const SILENT_CLIENT: &str = "the client sent nothing to any node after the probes had passed, so it or its library is stuck; it may \
     keep a dead connection";
 
@@ -261,13 +262,21 @@ impl ActiveRun<'_> {
         let deployment = &self.deployment;
         let mut last = vec![String::new(); deployment.nodes.len()];
         let (mut restarted, mut has_relapsed, mut is_late) = (false, false, false);
+        let (mut was_cut_off, mut was_patient) = (false, self.spec.target.described().is_none());
         loop {
             let interrupted = deployment.stop.is_stopped();
             let tired = healed.elapsed() > SPOILT_LIMIT;
-            let ask = ready::patience(self.spec.op_timeout, begun);
+            // A slow command gets its default `limit` once. With a short `recovery_limit` the patience would never grow so far.
+            // The restart of a node that hangs after a disk error must not wait for that.
+            let may_wait = restarted || !(0..last.len()).any(|node| deployment.excuses.ever(node));
+            let is_patient = was_cut_off && may_wait && !std::mem::replace(&mut was_patient, true);
+            let left = self.spec.recovery_limit.saturating_sub(begun.elapsed());
+            let least = if is_patient { left.min(COMMAND_LIMIT) } else { Duration::ZERO };
+            let (ask, asked) = (ready::patience(self.spec.op_timeout.max(least), begun), Instant::now());
             let mut waiting =
                 ready::ask_all(deployment, ask, ready::Question::Healed { tired }, &mut last).await;
             let (probed, seconds) = (Instant::now(), healed.elapsed().as_secs_f64());
+            was_cut_off = probed - asked >= ask;
             if waiting.is_empty() && must_stay_up {
                 // Without a workload nothing else would notice a program that fails just after its restart.
                 let is_idle = self.spec.workload.variations().is_idle;
@@ -287,6 +296,9 @@ impl ActiveRun<'_> {
             if self.room.is_short() {
                 // The cluster is not required to recover on a full disk.
                 return None;
+            }
+            if is_patient && was_cut_off {
+                continue;
             }
             if !restarted && begun.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
                 restarted = true;

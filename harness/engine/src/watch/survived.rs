@@ -1,6 +1,6 @@
 //! Notes the panics and exceptions in the nodes' logs that have ended no program: those of threads, tasks and children.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
@@ -21,9 +21,11 @@ const PIECE: u64 = 1 << 20;
 const MARGIN: u64 = 32 << 10;
 /// How many errors of a node are noted: of those that have ended something, and of the others.
 const FATAL_MAX: usize = 100;
-const OTHERS_MAX: usize = 5;
+const OTHERS_MAX: usize = 3;
 /// A program prints the error that ends it at most so long before its exit.
 const DYING: Duration = Duration::from_secs(1);
+/// The usual grace of a stop.
+const STOPPING: Duration = Duration::from_secs(5);
 
 /// What tells these errors from those of a start or an exit. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -61,8 +63,8 @@ impl Survived {
 
     /// Whether there was such an exit when an error was first `seen` in the log.
     fn has_exit(&self, node: usize, seen: Option<Instant>, explains: &Explains) -> bool {
-        let is_near =
-            |at: Instant| seen.is_some_and(|seen| at <= seen + DYING && seen <= at + 2 * LOOK_EVERY);
+        let lead = if *explains == Explains::Shutdown { STOPPING } else { DYING };
+        let is_near = |at: Instant| seen.is_some_and(|seen| at <= seen + lead && seen <= at + 2 * LOOK_EVERY);
         let all = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
         all.iter().any(|it| it.node == node && it.explains == *explains && is_near(it.at))
     }
@@ -87,7 +89,7 @@ impl Survived {
         let (Some(target), Some(served)) = (deployment.target.described(), self.served.get()) else {
             return Ok(());
         };
-        let (name, mut fatal, mut others) = (deployment.name(node), BTreeSet::new(), BTreeSet::new());
+        let (name, mut fatal, mut others) = (deployment.name(node), BTreeSet::new(), BTreeMap::new());
         for log in logscan::files(deployment.nodes[node].log_dir())? {
             let file = log.file_name().unwrap_or_default().to_string_lossy();
             let program = file.trim_end_matches(logscan::ERASED).trim_end_matches(".log");
@@ -103,7 +105,7 @@ impl Survived {
                 let serves = |at| at >= *served || ended == Victim::Thread;
                 let is_fatal = ended != Victim::Nothing;
                 let is_excused = error.is_outage
-                    || ended == Victim::Thread && has_exit(Explains::Shutdown)
+                    || has_exit(Explains::Shutdown)
                     || seen.map_or(deployment.excuses.ever(node), |seen| {
                         [seen - LOOK_EVERY, seen]
                             .into_iter()
@@ -115,19 +117,19 @@ impl Survived {
                     if fatal.len() < FATAL_MAX && fatal.insert(kind) {
                         tolerated::note_part(deployment, node, program, message);
                     }
-                } else if (is_fatal || !error.is_outage) && others.len() <= OTHERS_MAX && others.insert(kind)
-                {
-                    let text = match others.len() > OTHERS_MAX {
-                        true => {
-                            format!("the logs of {name} have further kinds of errors, which are not listed")
-                        }
-                        false => format!(
-                            "`{program}` on {name} logged an error ({message}); if that is a bug, add it to `trouble`"
-                        ),
-                    };
-                    deployment.recorder.tell(warning(Some(&name), text));
+                } else if is_fatal || !error.is_outage {
+                    // The most suspicious ones come first, each class once.
+                    let class = kind.split(':').next().unwrap_or_default().to_owned();
+                    others.entry((error.is_outage, !is_fatal, class)).or_insert(error.message);
                 }
             })?;
+        }
+        if !others.is_empty() {
+            let shown =
+                Vec::from_iter(others.values().take(OTHERS_MAX).map(|it| format!("“{it}”"))).join(", ");
+            let text =
+                format!("{name} logged errors; add those that are bugs to `trouble`. Among them: {shown}");
+            deployment.recorder.tell(warning(Some(&name), text));
         }
         Ok(())
     }

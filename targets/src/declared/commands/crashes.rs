@@ -14,6 +14,7 @@ use squall_engine::described::{TestCommands, UNTESTED};
 use squall_engine::losses::MayLose;
 use squall_engine::protocol::LogPattern;
 use squall_engine::{Error, Stop};
+use squall_facts::details::Victim;
 
 use super::collapse;
 use super::execute::{Ended, Execution, Executor};
@@ -74,6 +75,8 @@ struct Deaths {
     usual_errors: BTreeSet<String>,
     /// The first other one in a verifier that passed. It may have caught it on purpose, so that is no violation.
     hidden_error: Option<String>,
+    /// The first error that such a verifier may have handled.
+    handled_error: Option<String>,
 }
 
 impl<'a> Crashes<'a> {
@@ -263,7 +266,10 @@ impl<'a> Crashes<'a> {
         let mut execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
             let Some(bug) = self.unusual_death() else {
-                let Deaths { usual_errors, hidden_error, .. } = &mut *self.deaths();
+                let Deaths { usual_errors, hidden_error, handled_error, .. } = &mut *self.deaths();
+                let handled =
+                    super::logged_errors(&execution.whole).into_iter().find(|it| it.ended == Victim::Nothing);
+                *handled_error = handled_error.take().or(handled.map(|it| it.error.message));
                 let error = execution.deaths().map(|it| it.message).find(|it| !usual_errors.contains(it));
                 *hidden_error = hidden_error.take().or(error);
                 return Ok(Outcome::Passed);
@@ -332,6 +338,9 @@ impl<'a> Crashes<'a> {
         // The failure outranks the gap in the verdict, and may be a known one.
         if let Some(gap) = gap.as_ref().filter(|_| failed > 0) {
             self.properties.warn(format!("{UNTESTED}the other crash states, because {gap}"));
+        }
+        if let Some(message) = &self.deaths().handled_error {
+            self.properties.warn(format!("`verify` exited with 0 after an error ({message}); if that has cut it short, let it fail then"));
         }
         if coverage.has_stores {
             self.properties.warn(format!("{UNTESTED}{STORES}"));

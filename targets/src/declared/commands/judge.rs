@@ -293,7 +293,11 @@ impl Judge {
     fn tell_hidden(&self, name: &str, execution: &Execution, doubted: Hidden) {
         match &execution.hidden {
             Some((weight, message)) if *weight >= doubted => {
-                self.expect(UNCLEAR, name, &format!("it exited with 0, but a thread or a process of it had died: {message}"));
+                let why = format!(
+                    "it exited with 0, but a thread or a process of it had died: {message}; let it fail then, as with `set -o pipefail`, or \
+                     add a harmless message to `outage` under `test`"
+                );
+                self.expect(FINALLY, &format!("a part of {name}"), &why);
             }
             Some((_, message)) => self.properties.warn(format!(
                 "`{name}` exited with 0 after an error ({message}); if that has cut a check short, let it fail then"

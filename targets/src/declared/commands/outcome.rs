@@ -98,12 +98,12 @@ impl Reader {
         }
         let is_suite = !cases.is_empty();
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
-        let has_died = execution.ended == Ended::Passed && self.find_hidden(execution, is_suite);
-        if execution.ended == Ended::Passed && (has_failure || has_died) {
+        if execution.ended == Ended::Passed && has_failure {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
         }
         if execution.ended == Ended::Passed {
+            execution.hidden = self.hidden_error(&execution.whole);
             self.notice_skips(name, execution, &cases);
             let state = if execution.ended == Ended::Passed { State::Passed } else { State::Skipped };
             cases.extend((!is_suite).then(|| Case::new(name, state)));
@@ -141,26 +141,22 @@ impl Reader {
         }
     }
 
-    /// Looks for an error behind the exit code 0: one of a thread, of a program in a pipe, or of an attempt that was repeated.
-    /// Only the description can tell these apart. Returns whether it calls one a wrong answer.
-    fn find_hidden(&self, execution: &mut Execution, is_suite: bool) -> bool {
-        for LoggedError { error: Uncaught { message, is_outage }, ended, .. } in
-            suite::logged_errors(&execution.whole)
-        {
+    /// The worst error behind the exit code 0. It may be that of a thread or of a program in a pipe, but also of an attempt that was
+    /// repeated, so it is no violation.
+    fn hidden_error(&self, output: &str) -> Option<(Hidden, String)> {
+        let weigh = |LoggedError { error: Uncaught { message, is_outage }, ended, .. }| {
             let (case, is_fatal) = (Case::failed("", vec![message.clone()]), ended != Victim::Nothing);
             let weight = match (self.rules.cause(&case.messages, None), Sign::of(&case)) {
-                (Some(Cause::WrongAnswer), _) => return true,
-                (Some(Cause::Outage), _) => continue,
-                (_, Sign::Assertion | Sign::Mixed) if is_fatal => Hidden::Assertion,
-                _ if is_outage && is_fatal => Hidden::Outage,
-                _ if is_outage => continue,
-                // A suite may test what a dying thread does.
-                _ if is_fatal && !is_suite => Hidden::Death,
-                _ => Hidden::Error,
+                (Some(Cause::Outage), _) => None,
+                (Some(Cause::WrongAnswer), _) | (_, Sign::Assertion | Sign::Mixed) if is_fatal => {
+                    Some(Hidden::Assertion)
+                }
+                _ if is_outage => is_fatal.then_some(Hidden::Outage),
+                _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
             };
-            execution.hidden = execution.hidden.take().max(Some((weight, message)));
-        }
-        false
+            Some((weight?, message))
+        };
+        suite::logged_errors(output).into_iter().filter_map(weigh).max()
     }
 
     /// Removes the failed attempts of cases that wait for something by being retried, and have passed in the end.

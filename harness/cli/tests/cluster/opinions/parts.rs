@@ -159,7 +159,8 @@ pub fn a_verifier_cannot_swallow_a_segmentation_fault() {
 }
 
 pub fn a_slow_probe_gets_its_limit() {
-    let project =
-        Project::with("", json!({"roles": {"db": {"healed": {"command": "sleep 8", "limit": "20s"}}}}));
-    project.squall(0, "run campaign.yaml --provider simulated");
+    for probe in [json!({"command": "sleep 12", "limit": "20s"}), json!({"command": "sleep 6"})] {
+        let project = Project::with("", json!({"roles": {"db": {"healed": probe}}}));
+        project.squall(0, "run campaign.yaml --provider simulated");
+    }
 }

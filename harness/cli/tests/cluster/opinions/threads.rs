@@ -32,7 +32,7 @@ pub fn a_dead_thread_of_a_check_is_told() {
     let test = json!({"workload": REQUEST, "finally": format!("{REQUEST}; {SCRIPT}"), "wrong_answer": "lost", "outage": "not yet"});
     let project = Project::with("", json!({ "test": test }));
     for (statement, code, says) in [
-        ("assert 0, 'lost'", 1, "exit code 0"),
+        ("assert 0, 'lost'", 2, "had died: AssertionError: lost"),
         ("assert 0", 2, "had died: AssertionError in work"),
         ("{}[7]", 2, "had died: KeyError: 7"),
         ("raise TimeoutError", 0, "exited with 0 after an error"),

@@ -243,9 +243,9 @@ impl Scenario {
             Scenario::Filled => storage::late_crashes(faults, plan, dice),
             Scenario::Blackout => {
                 storage::crash_all("power-loss", &[0.4, 0.9], plan);
-                // A store may open its files in another way after a clean shutdown.
+                // A store may open its files in another way after a clean shutdown. The choice tells new recipes from stored ones.
                 const STOPS: &str = "blackout.stops";
-                if faults.has("stop") && !dice.is_pinned_without(&[STOPS]) && dice.chance(STOPS, 0.5) {
+                if faults.has("stop") && !dice.is_pinned_without(&[STOPS]) && dice.chance(STOPS, 1.0) {
                     storage::crash_all("stop", &[0.6], plan);
                 }
                 Some(())

@@ -13,8 +13,12 @@ const REPORT_BYTES: usize = 32 << 10;
 pub(in crate::declared) fn logged_errors(output: &str) -> Vec<LoggedError> {
     let (mut all, mut start) = (Vec::<LoggedError>::new(), 0);
     for line in output.split_inclusive('\n') {
-        if all.last().is_none_or(|last| last.span.end <= start) {
-            all.extend(report_at(output, start, line));
+        if all.last().is_none_or(|last| last.span.end <= start)
+            && let Some(report) = report_at(output, start, line)
+        {
+            // The last line of Node.js shows that the trace before it was not handled.
+            while all.pop_if(|it| it.span.start >= report.span.start).is_some() {}
+            all.push(report);
         }
         start += line.len();
     }
@@ -34,20 +38,15 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
     };
     if let Some((lead, _)) = line.split_once(TRACEBACK) {
         let (length, (message, causes), is_whole) = python(rest, lead)?;
-        found(length, python_victim(before, is_whole), judged(&message, &causes))
+        // The reports of several threads may be mixed.
+        let message = std::iter::once(&*message).chain(rest.lines()).find(|it| names_class(it))?;
+        found(length, python_victim(before, is_whole), judged(message, &causes))
     } else if let Some((_, named)) = line.split_once("Exception in thread \"") {
-        // A message may have several lines.
-        let head = rest.find("\n\tat ").filter(|at| rest[..*at].lines().count() < 6);
-        let head = head.map_or(line.len().min(rest.len()), |at| at + 1);
-        let trace = leading(&rest[head..], |it| it.starts_with('\t') || it.starts_with("Caused by: "));
-        let causes = trace.lines().filter_map(|it| it.strip_prefix("Caused by: ")).map(str::to_owned);
+        let (length, causes) = trace(rest).unwrap_or((line.len(), Vec::new()));
         found(
-            head + trace.len(),
+            length,
             thread(),
-            judged(
-                named.rsplit("Exception in thread \"").next()?.split_once("\" ")?.1,
-                &Vec::from_iter(causes),
-            ),
+            judged(named.rsplit("Exception in thread \"").next()?.split_once("\" ")?.1, &causes),
         )
     } else if line.contains("thread '") && line.contains(" panicked at ") {
         let length = rest.split_inclusive('\n').take(2).map(str::len).sum();
@@ -66,9 +65,46 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
         let span = start - before.len() + before.rfind("^\n")?..start + line.len();
         let (message, causes) = node(&output[span.clone()])?;
         Some(LoggedError { span, ended: Victim::Process, error: judged(&message, &causes)? })
+    } else if line.starts_with("AssertionError") {
+        // Its trace may be cut off.
+        found(trace(rest).map_or(line.len(), |it| it.0), Victim::Nothing, judged(line, &[]))
+    } else if line.starts_with("  File \"") {
+        let frames = leading(rest, |it| it.starts_with(' ')).len();
+        let message = rest[frames..].lines().next().filter(|it| names_class(it))?;
+        found(frames + message.len(), Victim::Nothing, judged(message, &[]))
+    } else if (line.contains("Error") || line.contains("Exception")) && !is_frame(line) {
+        let (length, causes) = trace(rest)?;
+        found(length, Victim::Nothing, judged(line.trim(), &causes))
     } else {
         None
     }
+}
+
+/// Whether a line begins with the class of an exception, as Python prints it.
+fn names_class(line: &str) -> bool {
+    let class = line.split([':', '\n']).next().unwrap_or(line);
+    let class = class.split_once(" in ").filter(|it| !it.1.contains(' ')).map_or(class, |it| it.0).trim_end();
+    class.starts_with(|c: char| c.is_alphabetic() || c == '_')
+        && class.chars().all(|c| c.is_alphanumeric() || "_.<>".contains(c))
+}
+
+fn is_frame(line: &str) -> bool {
+    line.starts_with("\tat ") || line.starts_with("    at ")
+}
+
+/// The length of the error of Java or JavaScript at the start of a text, and its causes. Its message may have several lines.
+fn trace(text: &str) -> Option<(usize, Vec<String>)> {
+    const HEAD_LINES: usize = 12;
+    let mut lines = 0;
+    let head = leading(text, |it| {
+        lines += 1;
+        lines == 1
+            || lines < HEAD_LINES && !is_frame(it) && !it.contains("Error") && !it.contains("Exception")
+    });
+    let frames =
+        leading(&text[head.len()..], |it| it.starts_with(['\t', ' ']) || it.starts_with("Caused by: "));
+    let causes = frames.lines().filter(|it| !it.trim_start().starts_with("at "));
+    is_frame(frames).then(|| (head.len() + frames.len(), causes.map(str::to_owned).collect()))
 }
 
 /// The first lines of a text, as long as they belong.
@@ -77,12 +113,20 @@ fn leading(text: &str, mut belongs: impl FnMut(&str) -> bool) -> &str {
 }
 
 /// The length of the report at the start of a text, its exception with the causes, and whether that has reached the top of its
-/// program. `lead` precedes its heading. A test runner or a supervisor may put that before every line.
+/// program. `lead` precedes its heading. A test runner or a supervisor may put as much before every line.
 fn python(text: &str, lead: &str) -> Option<(usize, (String, Vec<String>), bool)> {
     let margin = lead.trim_end_matches("  + Exception Group ");
-    let has_margin = !margin.is_empty() && text.lines().nth(1)?.starts_with(margin);
+    let has_margin = !margin.is_empty()
+        && text
+            .lines()
+            .nth(1)?
+            .get(margin.len()..)
+            .is_some_and(|it| it.starts_with("  File ") || it.starts_with("  | "));
     let plain: Cow<'_, str> = match has_margin {
-        true => text.split_inclusive('\n').map(|line| line.strip_prefix(margin).unwrap_or(line)).collect(),
+        true => text
+            .split_inclusive('\n')
+            .map(|line| line.get(margin.len()..).filter(|it| !it.is_empty()).unwrap_or("\n"))
+            .collect(),
         false => text.into(),
     };
     let (chain, last) = python_chain(&plain)?;
@@ -113,13 +157,13 @@ fn python_chain(text: &str) -> Option<(&str, usize)> {
     }
 }
 
-/// The line before a traceback says what it has ended, or is that of a logger. Python adds none for a whole program.
+/// The line before a traceback says what it has ended. Python adds none for a whole program.
 fn python_victim(before: &str, is_from_top: bool) -> Victim {
     let line = before.trim_end().lines().next_back().unwrap_or_default().trim_start();
-    let is_process = line.starts_with("Process ") && line.split(' ').count() == 2 && line.ends_with(':');
-    if line.contains("Exception in thread ") || line.contains("future: <Task finished") {
+    let is_worker = line.starts_with("Process ") && line.ends_with(':');
+    if is_worker || line.contains("Exception in thread ") || line.contains("future: <Task finished") {
         Victim::Thread
-    } else if is_process || is_from_top && !line.contains("ERROR") && !line.contains("WARNING") {
+    } else if is_from_top {
         Victim::Process
     } else {
         Victim::Nothing
@@ -160,6 +204,17 @@ mod tests {
             );
             for (is_fatal, report) in [
                 (false, traceback(error)),
+                (false, traceback(error).replace(TRACEBACK, "")),
+                (
+                    false,
+                    traceback(error)
+                        .lines()
+                        .zip(1..)
+                        .map(|(it, time)| format!("12:0{time} {it}\n"))
+                        .collect(),
+                ),
+                (false, format!("{error}\n\tat App.run(App.java:3)\n")),
+                (false, format!("{error}\n\n1 !== 2\n    at f (/app.js:3:9)\n")),
                 (true, traceback(error).replace("in run", "in <module>")),
                 (true, format!("Warning: Exception in thread Thread-1\n  \n{}", behind("  ", error))),
                 (true, format!("web | Exception in thread Thread-1:\n{}", behind("web | ", error))),

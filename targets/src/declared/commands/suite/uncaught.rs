@@ -32,11 +32,12 @@ fn is_outage(message: &str) -> bool {
         "KeyError",
         "NameError",
         "ReferenceError",
-        "TypeError: Cannot ",
+        "TypeError",
         "UnboundLocalError",
         "java.lang.NullPointerException",
     ];
-    shown_by(message, None) == Sign::Outage && !BUGS.iter().any(|class| message.starts_with(class))
+    message.starts_with("TypeError: fetch failed")
+        || shown_by(message, None) == Sign::Outage && !BUGS.iter().any(|class| message.starts_with(class))
 }
 
 /// A traceback begins where its exception was caught, so that of an uncaught one begins at the top of the program.

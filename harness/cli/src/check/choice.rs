@@ -110,7 +110,9 @@ impl Case<'_> {
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
         let is_inferred = by.is_none() && !self.is_literal;
-        let loss = by.is_none().then(|| self.loss_in_run(&history)).flatten();
+        let is_as_run =
+            history.run.as_ref().is_some_and(|run| self.args.consistency.as_ref() == Some(&run.consistency));
+        let loss = (by.is_none() || is_as_run).then(|| self.loss_in_run(&history)).flatten();
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));

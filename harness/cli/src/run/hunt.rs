@@ -100,6 +100,7 @@ pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
     print_problems(summary);
     print_notices(summary);
     print_unreached(summary);
+    print_untried(summary);
     summary.report.tried.sentence().iter().for_each(|line| note(line));
     harm_lines(&summary.report.harms).iter().for_each(|line| say(line));
     summary.report.workers_sentence().iter().for_each(|line| note(line));
@@ -172,6 +173,19 @@ fn both_ends(reason: &str, each: usize) -> String {
     match reason.char_indices().nth(left_out).filter(|_| left_out > each) {
         Some((end, _)) => format!("{} {}", shorten(reason, each), &reason[end..]),
         None => reason.to_owned(),
+    }
+}
+
+/// Names the faults that some role has not met, because “nothing found” says nothing about them.
+fn print_untried(summary: &HuntSummary) {
+    let roles = summary.report.tried.roles.iter().filter(|role| role.absent == 0);
+    let faults =
+        std::collections::BTreeSet::from_iter(roles.flat_map(|role| &role.never).map(String::as_str));
+    if !faults.is_empty() && summary.report.new_findings().next().is_none() {
+        say(&format!(
+            "faults still to try: {}; hunt for longer, or name them with --faults",
+            Vec::from_iter(faults).join(", ")
+        ));
     }
 }
 

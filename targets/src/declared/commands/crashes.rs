@@ -71,9 +71,7 @@ struct Deaths {
     of_last_command: BTreeSet<String>,
     /// Those of undisturbed commands, which may probe the processor in this way.
     usual: BTreeSet<String>,
-    /// The panics and exceptions that undisturbed commands have survived.
-    usual_errors: BTreeSet<String>,
-    /// The first other one in a verifier that passed. It may have caught it on purpose, so that is no violation.
+    /// The first error that has ended a thread or a process of a verifier that passed. It may be expected, so it is no violation.
     hidden_error: Option<String>,
     /// The first error that such a verifier may have handled.
     handled_error: Option<String>,
@@ -109,16 +107,7 @@ impl<'a> Crashes<'a> {
     /// Takes note of the last command, which nothing has disturbed.
     fn learn_usual(&self, execution: &Execution) {
         self.usual_reports().extend(collapse::reports(execution));
-        let Deaths { of_last_command, usual, usual_errors, .. } = &mut *self.deaths();
-        for error in execution
-            .deaths()
-            .filter(|it| execution.ended == Ended::Passed && usual_errors.insert(it.message.clone()))
-        {
-            self.properties.warn(format!(
-                "{UNTESTED}a thread or a child that dies without any crash ({})",
-                error.message
-            ));
-        }
+        let Deaths { of_last_command, usual, .. } = &mut *self.deaths();
         for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
             self.properties
                 .warn(format!("{death} although nothing had disturbed it, so that counts in no crash state"));
@@ -180,6 +169,12 @@ impl<'a> Crashes<'a> {
     async fn record(&self, node: usize) -> Result<Outcome, Error> {
         let execution = self.run(&self.write, node).await?;
         self.learn_usual(&execution);
+        if let Some(error) = execution.deaths().next().filter(|_| execution.ended == Ended::Passed) {
+            self.properties.warn(format!(
+                "{UNTESTED}a thread or a child of `write`, which has died ({})",
+                error.message
+            ));
+        }
         let trouble = collapse::trouble(&execution, &self.trouble);
         let Execution { ended, how, output, invoked, .. } = execution;
         if let Some(trouble) = trouble.filter(|_| ended == Ended::Passed) {
@@ -266,11 +261,11 @@ impl<'a> Crashes<'a> {
         let mut execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
             let Some(bug) = self.unusual_death() else {
-                let Deaths { usual_errors, hidden_error, handled_error, .. } = &mut *self.deaths();
+                let Deaths { hidden_error, handled_error, .. } = &mut *self.deaths();
                 let handled =
                     super::logged_errors(&execution.whole).into_iter().find(|it| it.ended == Victim::Nothing);
                 *handled_error = handled_error.take().or(handled.map(|it| it.error.message));
-                let error = execution.deaths().map(|it| it.message).find(|it| !usual_errors.contains(it));
+                let error = execution.deaths().next().map(|it| it.message);
                 *hidden_error = hidden_error.take().or(error);
                 return Ok(Outcome::Passed);
             };

@@ -106,7 +106,10 @@ pub fn a_role_that_never_lost_power_is_named() {
     let (project, warning) = (Project::new("", "losses"), "survive a power loss");
     let hunt =
         |flags: &str| project.squall(0, &format!("hunt target.yaml --seeds 1 --seed 1 --no-harms{flags}"));
-    project.shows(&hunt(""), warning);
+    let short = hunt("");
+    project.shows(&short, warning);
+    let untried = short.stderr.lines().find(|line| line.starts_with("faults still to try"));
+    assert!(untried.is_some_and(|line| line.contains("disk-full")), "{}", short.stderr);
     assert!(!hunt(" --faults power-loss").stderr.contains(warning));
     project.write("target.yaml", &project.read("target.yaml").replacen('{', r#"{"may_lose": "any", "#, 1));
     assert!(!hunt("").stderr.contains(warning), "it has promised nothing");

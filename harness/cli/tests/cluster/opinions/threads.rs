@@ -19,8 +19,10 @@ fn dies(project: &Project, statement: &str) {
 
 pub fn a_dead_thread_of_a_node_is_a_crash() {
     const FLAGS: &str = "--seeds 1 --no-harms";
-    let project =
-        Project::with("", json!({"test": {"workload": REQUEST, "finally": format!("sleep 5; {REQUEST}")}}));
+    let project = Project::with(
+        "",
+        json!({"test": {"workload": REQUEST, "pause": "50ms", "finally": format!("sleep 5; {REQUEST}")}}),
+    );
     before_start(&project, &format!("{SCRIPT} & :"), &[]);
     dies(&project, "time.sleep(3); raise KeyError('order')");
     project.shows(&project.hunt(2, FLAGS), "KeyError");
@@ -29,7 +31,7 @@ pub fn a_dead_thread_of_a_node_is_a_crash() {
 }
 
 pub fn a_dead_thread_of_a_check_is_told() {
-    let test = json!({"workload": REQUEST, "finally": format!("{REQUEST}; {SCRIPT}"), "wrong_answer": "lost", "outage": "not yet"});
+    let test = json!({"workload": REQUEST, "pause": "50ms", "finally": format!("{REQUEST}; {SCRIPT}"), "wrong_answer": "lost", "outage": "not yet"});
     let project = Project::with("", json!({ "test": test }));
     for (statement, code, says) in [
         ("assert 0, 'lost'", 2, "had died: AssertionError: lost"),

@@ -55,7 +55,7 @@ impl Comebacks {
 
     /// Waits until no node is starting after a kill, and no lane follows one any more. Returns whether it had to.
     pub async fn wait(&self, deployment: &Deployment, until: u64) -> bool {
-        let mut had_to = false;
+        let (mut had_to, mut has_rested) = (false, false);
         let calm = async {
             // Another lane may have restarted a node only just now, and does not count it as slow yet.
             for node in (0..deployment.nodes.len()).filter(|_| deployment.target.described().is_some()) {
@@ -70,6 +70,11 @@ impl Comebacks {
                     {
                         had_to = true;
                         tokio::time::sleep(ASK_EVERY).await;
+                    }
+                    // A node that is ready at once has not served yet either.
+                    if !std::mem::replace(&mut has_rested, true) {
+                        had_to = true;
+                        tokio::time::sleep(OFF_MIN).await;
                     }
                     self.awaited().insert(node, kills);
                 }

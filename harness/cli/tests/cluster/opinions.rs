@@ -281,8 +281,12 @@ fn a_known_finding_does_not_hide_a_failed_start() {
 
 /// Each life logs that it starts, and 4 s later that it serves.
 fn restarts_wait_for_each_other() {
+    serves_in_each_life("echo starts; sleep 4; echo serves; exec {dir}/counter");
+    serves_in_each_life("echo starts; (sleep 0.4; echo serves) & exec {dir}/counter");
+}
+
+fn serves_in_each_life(command: &str) {
     let project = Project::with("", json!({}));
-    let command = "echo starts; sleep 4; echo serves; exec {dir}/counter";
     let db = json!({"command": command, "ports": {"client": 7000}, "ready": {"port": "client"}});
     project.write("target.yaml", &json!({"name": "slow", "roles": {"db": db}}).to_string());
     for seed in 1..=4 {

@@ -11,7 +11,6 @@ use squall_facts::notes::{Property, TemplateCommands};
 
 use super::execute::{Ended, Execution};
 use super::failures::{Seen, failed_cases};
-use super::outcome::Hidden;
 use super::plan::Inventory;
 use super::settings::TestOf;
 use super::suite::{Case, Cause, State};
@@ -48,8 +47,6 @@ struct Tally {
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
     failures: Seen,
-    /// The worst error that one had although it passed.
-    hidden: Option<Hidden>,
 }
 
 pub(super) struct Judge {
@@ -203,11 +200,6 @@ impl Judge {
         match execution.ended {
             Ended::Passed => {
                 (tally.passed, tally.is_failing) = (tally.passed + 1, false);
-                let hidden = execution.hidden.as_ref().map(|(it, _)| *it).filter(|it| *it != Hidden::Outage);
-                if hidden > tally.hidden {
-                    tally.hidden = hidden;
-                    self.tell_hidden(name, execution, Hidden::Assertion);
-                }
                 if tally.passed == 1 {
                     self.satisfy(DRIVER, name);
                     self.warn_of_skips(name, execution);
@@ -252,7 +244,6 @@ impl Judge {
         match execution.ended {
             Ended::Passed => {
                 self.satisfy(kind, name);
-                self.tell_hidden(name, execution, Hidden::Death);
                 self.warn_of_skips(name, execution);
             }
             Ended::Failed(_) if self.is_broken_test(execution) => {
@@ -287,23 +278,6 @@ impl Judge {
             && cause != Some(Cause::WrongAnswer)
             && !tallies.is_empty()
             && tallies.values().all(never_worked)
-    }
-
-    /// Tells of an error behind the exit code 0. From `doubted` on it makes the run `unknown`.
-    fn tell_hidden(&self, name: &str, execution: &Execution, doubted: Hidden) {
-        match &execution.hidden {
-            Some((weight, message)) if *weight >= doubted => {
-                let why = format!(
-                    "it exited with 0, but a thread or a process of it had died: {message}; let it fail then, as with `set -o pipefail`, or \
-                     add a harmless message to `outage` under `test`"
-                );
-                self.expect(FINALLY, &format!("a part of {name}"), &why);
-            }
-            Some((_, message)) => self.properties.warn(format!(
-                "`{name}` exited with 0 after an error ({message}); if that has cut a check short, let it fail then"
-            )),
-            None => {}
-        }
     }
 
     fn warn_of_skips(&self, name: &str, execution: &Execution) {

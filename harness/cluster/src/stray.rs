@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::private_folders::{PRIVATE, is_passing};
+use crate::private_folders::{PRIVATE, is_covered, is_passing};
 
 /// The file in a node's folder of the run that lists such folders. Their files are not kept if they are large or temporary.
 const LIST: &str = "stray.txt";
@@ -37,13 +37,12 @@ fn size(about: &fs::Metadata) -> u64 {
     about.len().min(about.blocks() * 512).max(1)
 }
 
-/// Folders named `log` or `cache` may hold data, such as the numbered segments of a write-ahead log.
+/// A folder with any name may hold data, such as the numbered segments of a write-ahead log in `log`.
 fn may_be_data(file: &Path) -> bool {
-    let plain =
-        PathBuf::from_iter(file.iter().filter(|it| !["log", "logs", "cache"].iter().any(|name| it == name)));
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let is_text = file.starts_with("var/log") && name.contains("log") && !name.starts_with('0');
-    !is_passing(&plain) && !is_of_runtime(file) && !is_text
+    let is_segment = ["0", "wal", "journal", "commit"].iter().any(|start| name.starts_with(start));
+    let is_text = file.starts_with("var/log") && name.contains("log") && !is_segment;
+    !is_passing(Path::new(&*name)) && !is_of_runtime(file) && !is_text
 }
 
 /// The bytes in a node's data directory, without the files that its description lists as `logs`.
@@ -65,15 +64,17 @@ fn is_of_runtime(file: &Path) -> bool {
     const STARTS: [&str; 7] =
         ["hsperfdata_", "node-compile-cache", "v8-compile-cache", "tsx-", "go-build", "sem.", "antithesis"];
     file.extension().is_some_and(|it| it == "so" || it == "jar")
-        || STARTS.iter().any(|start| file.to_string_lossy().starts_with(start))
+        || STARTS.iter().any(|start| file.iter().any(|part| part.to_string_lossy().starts_with(start)))
 }
 
-/// A folder named `log` or `cache` counts only if it has more than the data directory.
+/// A folder with a name such as `log` or `cache` counts only if it has more than the data directory.
 fn lasting(layer: &Path, node: &Path) -> impl Iterator<Item = String> {
     let all = sizes(layer, None)
         .into_iter()
         .filter(|(folder, bytes)| !is_passing(&folder.join("file")) || *bytes > data_bytes(node));
-    all.map(|(folder, _)| Path::new("/").join(folder).display().to_string())
+    let all = all.map(|(folder, _)| Path::new("/").join(folder));
+    all.filter(|it| !is_covered(it) && !it.starts_with("/var/tmp") && !it.starts_with("/dev"))
+        .map(|it| it.display().to_string())
 }
 
 /// Many programs leave a little in `/tmp`, and much in shared memory. That counts only if the data directory has less.

@@ -270,8 +270,7 @@ impl ActiveRun<'_> {
             // The restart of a node that hangs after a disk error must not wait for that.
             let may_wait = restarted || !(0..last.len()).any(|node| deployment.excuses.ever(node));
             let is_patient = was_cut_off && may_wait && !std::mem::replace(&mut was_patient, true);
-            let left = self.spec.recovery_limit.saturating_sub(begun.elapsed());
-            let least = if is_patient { left.min(COMMAND_LIMIT) } else { Duration::ZERO };
+            let least = if is_patient { COMMAND_LIMIT } else { Duration::ZERO };
             let (ask, asked) = (ready::patience(self.spec.op_timeout.max(least), begun), Instant::now());
             let mut waiting =
                 ready::ask_all(deployment, ask, ready::Question::Healed { tired }, &mut last).await;
@@ -284,7 +283,9 @@ impl ActiveRun<'_> {
                 has_relapsed |= !waiting.is_empty();
             }
             if waiting.is_empty() {
-                if is_late {
+                if is_late && is_patient {
+                    self.note("warning", "a slow probe passed only after `recovery_limit`".to_owned());
+                } else if is_late {
                     let first = self.first_start.as_secs_f64();
                     let text = format!(
                         "the recovery took longer than `recovery_limit`, which is too short for a first start of {first:.0} s"
@@ -322,7 +323,7 @@ impl ActiveRun<'_> {
             is_late = begun.elapsed()
                 > self.spec.recovery_limit + crate::deployment::lifecycle::start_period(deployment, &waiting);
             // A restart cannot be expected to be quicker than the first start.
-            if is_late && begun.elapsed() > self.first_start.mul_f64(1.25) {
+            if is_late && (was_patient || !was_cut_off) && begun.elapsed() > self.first_start.mul_f64(1.25) {
                 self.note_unready(&waiting, &last, has_relapsed, seconds);
                 return None;
             }

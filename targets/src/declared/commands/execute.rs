@@ -64,7 +64,7 @@ pub(super) struct Execution {
     /// Whether the description itself says that it has a wrong answer.
     pub is_declared_wrong: bool,
     /// The worst error in its output, with the message, if it has passed.
-    pub hidden: Option<(super::outcome::Hidden, String)>,
+    pub hidden: Option<(super::hidden::Hidden, String)>,
     /// The node on which it ran, or whose placeholders it had.
     pub node: usize,
     /// Its traffic, if the network has seen it and its causes depend on it.
@@ -168,6 +168,7 @@ pub(super) struct Executor<'a> {
     has_usual_resets: AtomicBool,
     /// The commands that were cut short, and have not run undisturbed since.
     untidy: Mutex<BTreeSet<String>>,
+    hidden: super::hidden::Told,
 }
 
 impl<'a> Executor<'a> {
@@ -192,6 +193,7 @@ impl<'a> Executor<'a> {
             reporters: None,
             has_usual_resets: false.into(),
             untidy: Mutex::default(),
+            hidden: Default::default(),
         }
     }
 
@@ -379,6 +381,7 @@ impl<'a> Executor<'a> {
             }
             traces.is_calm = !on.was_harmed();
             reader.complete(&command.name, &mut execution, &traces);
+            self.hidden.tell(on, command, &execution);
             if is_of_workload {
                 self.learn_from(&command.name, &execution);
             }

@@ -25,6 +25,7 @@ mod evidence;
 mod execute;
 mod failures;
 mod first;
+mod hidden;
 mod hosts;
 mod judge;
 mod ledger;

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use squall_cluster::Exit;
-use squall_facts::details::{LoggedError, Uncaught, Victim};
 
 use super::evidence::weigh;
 use super::execute::{Ended, Execution};
@@ -34,18 +33,6 @@ pub(super) struct Traces {
     pub may_have_leftovers: bool,
     /// Whether it has ended before any fault.
     pub is_calm: bool,
-}
-
-/// An error in the output of a command that has passed, from the least suspicious.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Hidden {
-    /// An outage has ended a thread or a process.
-    Outage,
-    /// It may have been handled or expected.
-    Error,
-    /// Another error has ended one.
-    Death,
-    Assertion,
 }
 
 /// Reads the executions of one run.
@@ -103,7 +90,7 @@ impl Reader {
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
         }
         if execution.ended == Ended::Passed {
-            execution.hidden = self.hidden_error(&execution.whole);
+            execution.hidden = super::hidden::worst(&self.rules, &execution.whole);
             self.notice_skips(name, execution, &cases);
             let state = if execution.ended == Ended::Passed { State::Passed } else { State::Skipped };
             cases.extend((!is_suite).then(|| Case::new(name, state)));
@@ -139,24 +126,6 @@ impl Reader {
             execution.output = excerpt(&execution.failures());
             execution.has_failed_cases = true;
         }
-    }
-
-    /// The worst error behind the exit code 0. It may be that of a thread or of a program in a pipe, but also of an attempt that was
-    /// repeated, so it is no violation.
-    fn hidden_error(&self, output: &str) -> Option<(Hidden, String)> {
-        let weigh = |LoggedError { error: Uncaught { message, is_outage }, ended, .. }| {
-            let (case, is_fatal) = (Case::failed("", vec![message.clone()]), ended != Victim::Nothing);
-            let weight = match (self.rules.cause(&case.messages, None), Sign::of(&case)) {
-                (Some(Cause::Outage), _) => None,
-                (Some(Cause::WrongAnswer), _) | (_, Sign::Assertion | Sign::Mixed) if is_fatal => {
-                    Some(Hidden::Assertion)
-                }
-                _ if is_outage => is_fatal.then_some(Hidden::Outage),
-                _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
-            };
-            Some((weight?, message))
-        };
-        suite::logged_errors(output).into_iter().filter_map(weigh).max()
     }
 
     /// Removes the failed attempts of cases that wait for something by being retried, and have passed in the end.

@@ -18,7 +18,7 @@ fn dies(project: &Project, statement: &str) {
 }
 
 pub fn a_dead_thread_of_a_node_is_a_crash() {
-    const FLAGS: &str = "--seeds 1 --no-harms";
+    const FLAGS: &str = "--seed 1 --seeds 1 --no-harms";
     let project = Project::with(
         "",
         json!({"test": {"workload": REQUEST, "pause": "50ms", "finally": format!("sleep 5; {REQUEST}")}}),
@@ -31,17 +31,20 @@ pub fn a_dead_thread_of_a_node_is_a_crash() {
 }
 
 pub fn a_dead_thread_of_a_check_is_told() {
-    let test = json!({"workload": REQUEST, "pause": "50ms", "finally": format!("{REQUEST}; {SCRIPT}"), "wrong_answer": "lost", "outage": "not yet"});
-    let project = Project::with("", json!({ "test": test }));
-    for (statement, code, says) in [
-        ("assert 0, 'lost'", 2, "had died: AssertionError: lost"),
-        ("assert 0", 2, "had died: AssertionError in work"),
-        ("{}[7]", 2, "had died: KeyError: 7"),
-        ("raise TimeoutError", 0, "exited with 0 after an error"),
-        ("assert 0, 'not yet'", 0, r#""warnings":[]"#),
+    for (key, statement, code, says) in [
+        ("finally", "assert 0, 'lost'", 2, "had died: AssertionError: lost"),
+        ("eventually", "assert 0", 2, "had died: AssertionError in work"),
+        ("setup", "{}[7]", 2, "had died: KeyError: 7"),
+        ("finally", "import os; os.kill(os.getpid(), 11)", 2, "Segmentation fault"),
+        ("finally", "raise TimeoutError", 0, "exited with 0 after an error"),
+        ("finally", "assert 0, 'not yet'", 0, "not violated"),
     ] {
+        let mut test =
+            json!({"workload": REQUEST, "pause": "50ms", "wrong_answer": "lost", "outage": "not yet"});
+        test[key] = format!("{SCRIPT}; {REQUEST}").into();
+        let project = Project::with("", json!({ "test": test }));
         dies(&project, statement);
-        let done = project.squall(code, "run campaign.yaml --provider simulated");
+        let done = project.squall(code, "run campaign.yaml --provider simulated --seed 1");
         assert!(done.json.to_string().contains(says), "{}", done.json);
     }
 }

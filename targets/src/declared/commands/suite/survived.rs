@@ -62,7 +62,9 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
         && line.split_whitespace().count() == 2
         && before.ends_with("\n\n")
     {
-        let span = start - before.len() + before.rfind("^\n")?..start + line.len();
+        let own = before.rfind("\nNode.js v").unwrap_or(0);
+        let from = before[own..].rfind("^\n").or_else(|| before[own..].trim_end().rfind("\n\n"))?;
+        let span = start - before.len() + own + from..start + line.len();
         let (message, causes) = node(&output[span.clone()])?;
         Some(LoggedError { span, ended: Victim::Process, error: judged(&message, &causes)? })
     } else if line.starts_with("AssertionError") {
@@ -71,7 +73,9 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
     } else if line.starts_with("  File \"") {
         let frames = leading(rest, |it| it.starts_with(' ')).len();
         let message = rest[frames..].lines().next().filter(|it| names_class(it))?;
-        found(frames + message.len(), Victim::Nothing, judged(message, &[]))
+        // A script that cannot be compiled has no heading.
+        let ended = if line.contains(", in ") { Victim::Nothing } else { Victim::Process };
+        found(frames + message.len(), ended, judged(message, &[]))
     } else if (line.contains("Error") || line.contains("Exception")) && !is_frame(line) {
         let (length, causes) = trace(rest)?;
         found(length, Victim::Nothing, judged(line.trim(), &causes))
@@ -161,7 +165,10 @@ fn python_chain(text: &str) -> Option<(&str, usize)> {
 fn python_victim(before: &str, is_from_top: bool) -> Victim {
     let line = before.trim_end().lines().next_back().unwrap_or_default().trim_start();
     let is_worker = line.starts_with("Process ") && line.ends_with(':');
-    if is_worker || line.contains("Exception in thread ") || line.contains("future: <Task finished") {
+    if is_worker
+        || line.contains("Exception in thread ")
+        || ["future: <Task finished", "handle: <"].iter().any(|it| line.contains(it))
+    {
         Victim::Thread
     } else if is_from_top {
         Victim::Process

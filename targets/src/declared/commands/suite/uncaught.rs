@@ -89,7 +89,8 @@ pub(super) fn python_at(output: &str, start: usize) -> Option<(String, Vec<Strin
 pub(super) fn node(output: &str) -> Option<(String, Vec<String>)> {
     let (report, _) = output.rsplit_once("\nNode.js v")?;
     let thrown = report.rsplit_once("^\n").or_else(|| report.trim_end().rsplit_once("\n\n"));
-    Some((messages(thrown.map_or(report, |(_, rest)| rest)).into_iter().next()?, Vec::new()))
+    let message = messages(thrown.map_or(report, |(_, rest)| rest)).into_iter().next();
+    Some((message.unwrap_or_else(|| "an uncaught value".to_owned()), Vec::new()))
 }
 
 fn java(output: &str) -> Option<(String, Vec<String>)> {

@@ -211,8 +211,10 @@ impl Sky {
                 break;
             }
             let restarts = restarts_nodes(&*fault);
-            // The node that becomes free may be one that another lane has just restarted.
-            if restarts && self.until_free(until).await && self.comebacks.wait(&self.deployment, until).await
+            // The node that becomes free may be one that another lane has just restarted, also during this wait.
+            while restarts
+                && self.until_free(until).await
+                && self.comebacks.wait(&self.deployment, until).await
             {
                 delay = now().saturating_sub(self.from + injection.begin);
             }

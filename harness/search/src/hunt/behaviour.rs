@@ -67,6 +67,8 @@ pub(super) struct Behaviour {
     needed: Option<u64>,
     /// The least processor seconds of a run, and of one of its operations.
     cheapest: Option<(f64, f64)>,
+    /// The whole seconds that the quickest start has taken.
+    start: Option<u64>,
     pub sweep: Sweep,
 }
 
@@ -103,6 +105,10 @@ impl Behaviour {
     /// What a later hunt may start from. Its roles can turn out to do more, and it measures load and costs anew.
     pub fn lasting(self) -> Behaviour {
         Behaviour { runs: self.runs, roles: self.roles, ..Behaviour::default() }
+    }
+
+    pub fn add_start(&mut self, seconds: Option<u64>) {
+        self.start = self.start.into_iter().chain(seconds).min();
     }
 
     pub fn add_cost(&mut self, cpu_seconds: f64, operations: u64) {
@@ -155,6 +161,7 @@ impl Behaviour {
                 .map(|(run, each)| rounded(seconds * (run / COSTLY_SECONDS).max(1.0) / each).unwrap_or(1)),
             batch: (track.scenario == Scenario::Requests).then(|| self.sweep.next()).flatten(),
             needed: self.needed,
+            start: self.start.filter(|it| *it > 0 && track.scenario == Scenario::Blackout),
             restarts: self.is_costly().then_some(if track.is_brief { 1 } else { 2 }),
             timeout: (!timeouts.is_empty() && !rng.chance(SHARE_OF_GUESSES))
                 .then(|| *timeouts[rng.index(timeouts.len())].0),

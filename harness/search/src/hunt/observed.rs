@@ -37,6 +37,8 @@ pub(super) struct Observed {
     pub sites: Vec<SiteCount>,
     pub waits: Vec<Waits>,
     pub struck: Struck,
+    /// The whole seconds until its cluster was ready.
+    pub start: Option<u64>,
     /// Its operations per second with the work that they left behind, if a check waits for that.
     pub throughput: Option<f64>,
     /// Its log, if it failed.
@@ -68,6 +70,7 @@ pub(super) fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Obser
         sites,
         waits: Waits::of(dir),
         struck: Struck::of(log),
+        start: log.phase_start("warm-up").map(|nanos| nanos / 1_000_000_000),
         throughput: throughput(log).filter(|_| !Properties::declared(log, "eventually").is_empty()),
         history: symptoms.first().and(history).map(Arc::new),
         symptoms,

@@ -100,6 +100,7 @@ impl Search<'_> {
             return;
         }
         behaviour.add_calls(&layout, &observed.sites, &observed.waits);
+        behaviour.add_start(observed.start);
         if outcome == RunOutcome::Pass && is_own {
             behaviour.add_throughput(observed.throughput);
         }

@@ -10,7 +10,7 @@ use squall_engine::described::OWN;
 
 use super::dice::Dice;
 use super::fixed::Open;
-use super::request::{AFFORDABLE, BRIEF, NEEDED, SIZE, SUSTAINED};
+use super::request::{AFFORDABLE, BRIEF, NEEDED, SIZE, START, SUSTAINED};
 use super::scenario::Scenario;
 use super::steps::share;
 use super::{saturation, timeouts};
@@ -108,6 +108,8 @@ pub(super) fn nodes(declared: &[u32], least: u32, dice: &mut Dice<'_>) -> Option
     dice.pick("nodes", if enough.is_empty() { &sizes } else { &enough })
 }
 
+const START_SECONDS_MAX: u64 = 15;
+
 /// Sets what is `open` in a plan whose clients use this many nodes, and whose workload has this many parts and perhaps
 /// checks `timeouts`.
 pub(super) fn draw(
@@ -127,6 +129,8 @@ pub(super) fn draw(
         let seconds = dice.pick("seconds", sizes.seconds)?;
         plan.time_limit =
             Duration::from_secs((seconds / divisor).max(seconds.min(fewest_seconds(scenario, timeouts))));
+        // The restarts of a blackout are a fifth of the run apart, and the nodes must serve between them.
+        plan.time_limit += 5 * Duration::from_secs(dice.given(START).unwrap_or(0).min(START_SECONDS_MAX));
         if scenario == Scenario::Timeouts {
             plan.time_limit =
                 plan.time_limit.max(timeouts::timeout(dice)? * if divisor == 1 { 6 } else { 2 });

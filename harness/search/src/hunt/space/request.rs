@@ -11,6 +11,7 @@ pub(super) const SUSTAINED: &str = "sustained";
 pub(super) const AFFORDABLE: &str = "affordable";
 pub(super) const NEEDED: &str = "needed";
 pub(super) const RESTARTS: &str = "restarts";
+pub(super) const START: &str = "start.seconds";
 pub(super) const TIMEOUT: &str = "timeouts.ms";
 pub(super) const CALL: &str = "inputs.call";
 /// A [`Batch`] as JSON, or `null`. Only the scenario `requests` has it.
@@ -43,6 +44,8 @@ pub struct Hints {
     pub restarts: Option<u64>,
     /// The fewest operations among which the rarest function is likely to occur.
     pub needed: Option<u64>,
+    /// The seconds that a slow cluster takes to start.
+    pub start: Option<u64>,
     /// A timeout of the programs, in milliseconds.
     pub timeout: Option<u64>,
     /// A call of a failpoint that changes nothing, and that the role makes.
@@ -62,6 +65,7 @@ impl Track {
             (AFFORDABLE, number(hints.affordable)),
             (NEEDED, number(hints.needed)),
             (RESTARTS, number(hints.restarts)),
+            (START, number(hints.start)),
             (TIMEOUT, number(hints.timeout)),
             (
                 SWEEP,
@@ -75,5 +79,5 @@ impl Track {
 
 /// Whether a choice is the same in all draws for one request, so that skipping seeds cannot avoid it.
 pub fn is_requested(choice: &str) -> bool {
-    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, NEEDED, RESTARTS, SWEEP].contains(&choice)
+    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, NEEDED, RESTARTS, START, SWEEP].contains(&choice)
 }

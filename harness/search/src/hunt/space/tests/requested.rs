@@ -92,3 +92,9 @@ async fn a_run_gets_the_operations_that_its_verdict_needs_whatever_they_cost() {
     let operations = plans.iter().map(|plan| (plan.rate.0.unwrap() * plan.time_limit.as_secs_f64()) as u64);
     assert_eq!(operations.min(), Some(600));
 }
+
+#[tokio::test]
+async fn a_blackout_leaves_time_for_a_slow_start() {
+    let plans = requested(STORE, Scenario::Blackout, Hints { start: Some(8), ..Hints::default() }).await;
+    assert!(!plans.is_empty() && plans.iter().all(|plan| plan.time_limit.as_secs() > 40));
+}

@@ -113,7 +113,7 @@ fn append(node: &Path, folders: impl Iterator<Item = String>) -> io::Result<()> 
 pub fn folders(node: &Path) -> BTreeSet<String> {
     let list = Some(node.join(LIST)).filter(|it| it.symlink_metadata().is_ok_and(|about| about.is_file()));
     let listed = list.and_then(|it| fs::read_to_string(it).ok()).unwrap_or_default();
-    listed.lines().map(str::to_owned).chain(lasting(&node.join("written"), node)).collect()
+    listed.lines().map(str::to_owned).collect()
 }
 
 #[cfg(test)]

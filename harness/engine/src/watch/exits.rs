@@ -94,10 +94,12 @@ impl Watched {
                 false => None,
             };
             let is_told = crash.is_some();
+            let logged =
+                || node.log_dir().join(format!("{}.log", event.program)).metadata().map_or(0, |it| it.len());
             let is_shutdown = event.expected && event.exit != Exit::Signal(nix::libc::SIGKILL);
             let explains =
                 (minded || is_told).then_some(Explains::All).or(message.clone().map(Explains::Only));
-            if let Some(explains) = explains.or(is_shutdown.then_some(Explains::Shutdown)) {
+            if let Some(explains) = explains.or(is_shutdown.then(|| Explains::Shutdown(logged()))) {
                 survived.note_exit(index, event.at, explains);
             }
             if let Some(text) =

@@ -48,8 +48,15 @@ pub(crate) enum Explains {
     All,
     /// It is tolerated, and its note has this message.
     Only(String),
-    /// The program was asked to stop, and may have closed what its threads were using.
-    Shutdown,
+    /// The program was asked to stop, and may have closed what its threads were using. Its log had this length then.
+    Shutdown(u64),
+}
+
+impl Explains {
+    fn covers(&self, asked: &Explains) -> bool {
+        self == asked
+            || matches!((self, asked), (Explains::Shutdown(length), Explains::Shutdown(end)) if end <= length)
+    }
 }
 
 impl Survived {
@@ -63,10 +70,10 @@ impl Survived {
 
     /// Whether there was such an exit when an error was first `seen` in the log.
     fn has_exit(&self, node: usize, seen: Option<Instant>, explains: &Explains) -> bool {
-        let lead = if *explains == Explains::Shutdown { STOPPING } else { DYING };
+        let lead = if matches!(explains, Explains::Shutdown(_)) { STOPPING } else { DYING };
         let is_near = |at: Instant| seen.is_some_and(|seen| at <= seen + lead && seen <= at + 2 * LOOK_EVERY);
         let all = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
-        all.iter().any(|it| it.node == node && it.explains == *explains && is_near(it.at))
+        all.iter().any(|it| it.node == node && it.explains.covers(explains) && is_near(it.at))
     }
 
     /// Reads all logs, after the programs have ended.
@@ -82,7 +89,7 @@ impl Survived {
                 _ => {}
             }
         }
-        Ok(())
+        note_jobs(deployment).map_err(|e| Error::io("the logs of a set-up cannot be read", e))
     }
 
     fn note_node(&self, deployment: &Deployment, logs: &LongLogs, node: usize) -> io::Result<()> {
@@ -105,7 +112,7 @@ impl Survived {
                 let serves = |at| at >= *served || ended == Victim::Thread;
                 let is_fatal = ended != Victim::Nothing;
                 let is_excused = error.is_outage
-                    || has_exit(Explains::Shutdown)
+                    || has_exit(Explains::Shutdown(end))
                     || seen.map_or(deployment.excuses.ever(node), |seen| {
                         [seen - LOOK_EVERY, seen]
                             .into_iter()
@@ -133,6 +140,28 @@ impl Survived {
         }
         Ok(())
     }
+}
+
+/// Warns of the errors of the roles that run once. Such a role may be repeated until it succeeds.
+fn note_jobs(deployment: &Deployment) -> io::Result<()> {
+    let Some(target) = deployment.target.described() else { return Ok(()) };
+    for host in deployment.job_hosts.iter().filter(|it| it.log_dir().is_dir()) {
+        let mut worst = None;
+        for log in logscan::files(host.log_dir())? {
+            read(target, &log, |_, _, LoggedError { error, ended, .. }| {
+                worst =
+                    worst.take().max((!error.is_outage).then_some((ended != Victim::Nothing, error.message)));
+            })?;
+        }
+        if let Some((_, message)) = worst {
+            let text = format!(
+                "the set-up {} logged an error ({message}); if it did not finish, let it fail",
+                host.name()
+            );
+            deployment.recorder.tell(warning(None, text));
+        }
+    }
+    Ok(())
 }
 
 /// Tells each error of a log, with its text and the offset of its end.

@@ -23,7 +23,9 @@ pub(crate) fn tidy_all(folders: &[PathBuf]) {
 fn tidy(own: &Path) -> io::Result<()> {
     let written = own.join(WRITTEN);
     let too_much = prune(&written)? > KEPT_MAX;
-    squall_cluster::internal::stray::record(&written, own)?;
+    // A container writes into the layer above its image.
+    let image = written.join("image");
+    squall_cluster::internal::stray::record(if is_folder(&image) { &image } else { &written }, own)?;
     if too_much {
         tracing::warn!(
             "a node wrote more than {} MiB outside its data directory; these files are not kept: {}",

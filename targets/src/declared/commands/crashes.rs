@@ -14,11 +14,12 @@ use squall_engine::described::{TestCommands, UNTESTED};
 use squall_engine::losses::MayLose;
 use squall_engine::protocol::LogPattern;
 use squall_engine::{Error, Stop};
-use squall_facts::details::Victim;
 
 use super::collapse;
 use super::execute::{Ended, Execution, Executor};
+use super::hidden::{self, Hidden};
 use super::plan::{Kind, TestCommand};
+use super::suite::Rules;
 use crate::declared::CommandOf;
 use crate::declared::properties::Properties;
 
@@ -71,10 +72,8 @@ struct Deaths {
     of_last_command: BTreeSet<String>,
     /// Those of undisturbed commands, which may probe the processor in this way.
     usual: BTreeSet<String>,
-    /// The first error that has ended a thread or a process of a verifier that passed. It may be expected, so it is no violation.
-    hidden_error: Option<String>,
-    /// The first error that such a verifier may have handled.
-    handled_error: Option<String>,
+    /// The worst error of a verifier that passed.
+    hidden: Option<(Hidden, String)>,
 }
 
 impl<'a> Crashes<'a> {
@@ -112,6 +111,12 @@ impl<'a> Crashes<'a> {
             self.properties
                 .warn(format!("{death} although nothing had disturbed it, so that counts in no crash state"));
         }
+    }
+
+    /// There is no network, so an error such as `EOFError` is no outage.
+    fn hidden(&self, execution: &Execution) -> Option<(Hidden, String)> {
+        let (weight, message) = hidden::worst(&Rules::of(self.executor.test), &execution.whole)?;
+        Some((if weight == Hidden::Outage { Hidden::Death } else { weight }, message))
     }
 
     fn unusual_death(&self) -> Option<String> {
@@ -169,11 +174,11 @@ impl<'a> Crashes<'a> {
     async fn record(&self, node: usize) -> Result<Outcome, Error> {
         let execution = self.run(&self.write, node).await?;
         self.learn_usual(&execution);
-        if let Some(error) = execution.deaths().next().filter(|_| execution.ended == Ended::Passed) {
-            self.properties.warn(format!(
-                "{UNTESTED}a thread or a child of `write`, which has died ({})",
-                error.message
-            ));
+        if let Some((Hidden::Death, message)) =
+            self.hidden(&execution).filter(|_| execution.ended == Ended::Passed)
+        {
+            self.properties
+                .warn(format!("{UNTESTED}a thread or a child of `write`, which has died ({message})"));
         }
         let trouble = collapse::trouble(&execution, &self.trouble);
         let Execution { ended, how, output, invoked, .. } = execution;
@@ -261,12 +266,8 @@ impl<'a> Crashes<'a> {
         let mut execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
             let Some(bug) = self.unusual_death() else {
-                let Deaths { hidden_error, handled_error, .. } = &mut *self.deaths();
-                let handled =
-                    super::logged_errors(&execution.whole).into_iter().find(|it| it.ended == Victim::Nothing);
-                *handled_error = handled_error.take().or(handled.map(|it| it.error.message));
-                let error = execution.deaths().next().map(|it| it.message);
-                *hidden_error = hidden_error.take().or(error);
+                let (error, mut deaths) = (self.hidden(&execution), self.deaths());
+                deaths.hidden = deaths.hidden.take().max(error);
                 return Ok(Outcome::Passed);
             };
             execution.how = format!("exit code 0, but {bug}");
@@ -322,7 +323,7 @@ impl<'a> Crashes<'a> {
                 "after {states} states, {} of {kinds} kinds were still untried; raise `states` of `test`, or let `write` do less",
                 kinds - kinds_covered
             )),
-            () => self.deaths().hidden_error.as_ref().map(|message| format!(
+            () => self.deaths().hidden.as_ref().filter(|it| it.0 == Hidden::Death).map(|(_, message)| format!(
                 "after a crash, `verify` exited with 0 although a thread or a child of it had died ({message}). Let it fail then, or \
                  keep an expected error out of its output"
             )),
@@ -334,7 +335,7 @@ impl<'a> Crashes<'a> {
         if let Some(gap) = gap.as_ref().filter(|_| failed > 0) {
             self.properties.warn(format!("{UNTESTED}the other crash states, because {gap}"));
         }
-        if let Some(message) = &self.deaths().handled_error {
+        if let Some((Hidden::Error, message)) = &self.deaths().hidden {
             self.properties.warn(format!("`verify` exited with 0 after an error ({message}); if that has cut it short, let it fail then"));
         }
         if coverage.has_stores {

@@ -88,14 +88,6 @@ impl Execution {
         }
     }
 
-    /// The panics and exceptions that have ended its threads or children.
-    pub fn deaths(&self) -> impl Iterator<Item = squall_facts::details::Uncaught> + use<> {
-        super::suite::logged_errors(&self.whole)
-            .into_iter()
-            .filter(|it| it.ended != squall_facts::details::Victim::Nothing)
-            .map(|it| it.error)
-    }
-
     /// Its failed cases, the worst first.
     pub fn failures(&self) -> Vec<&Case> {
         let mut failures: Vec<&Case> =

@@ -11,7 +11,7 @@ use super::execute::Execution;
 use super::judge::FINALLY;
 use super::outcome::first_words;
 use super::plan::{Kind, TestCommand};
-use super::suite::{Case, Cause, Rules, Sign, logged_errors};
+use super::suite::{Case, Cause, Rules, Sign, logged_errors, reports_signal};
 use crate::declared::properties::Properties;
 
 /// From the least suspicious.
@@ -41,31 +41,31 @@ pub(super) fn worst(rules: &Rules, output: &str) -> Option<(Hidden, String)> {
     };
     let traces = logged_errors(output).into_iter().map(
         |LoggedError { error: Uncaught { message, is_outage }, ended, .. }| {
-            (message, is_outage, ended != Victim::Nothing)
+            let is_fatal = ended != Victim::Nothing || reports_signal(&message);
+            (message, is_outage, is_fatal)
         },
     );
-    let signals = output
+    let absent = output
         .lines()
-        .filter(|line| reports_signal(line))
-        .map(|it| (first_words(it).to_string(), false, true));
+        .filter(|line| reports_absence(line))
+        .map(|it| (first_words(it).to_string(), false, false));
     // So ends a program in Rust whose `main` returns an error.
     let last = output.trim_end().lines().next_back().filter(|line| line.starts_with("Error: ")).map(|it| {
         let is_outage = Sign::of(&Case::failed("", vec![it.to_owned()])) == Sign::Outage;
         (first_words(it).to_string(), is_outage, false)
     });
-    traces.chain(signals).chain(last).filter_map(weigh).max()
+    traces.chain(absent).chain(last).filter_map(weigh).max()
 }
 
-/// Whether a shell says that a program has crashed. Bash puts the place before that, and the command after it.
-fn reports_signal(line: &str) -> bool {
-    ["Segmentation fault", "Aborted", "Bus error", "Illegal instruction", "Floating point exception"]
-        .iter()
-        .any(|name| {
-            line.trim_end_matches(" (core dumped)") == *name
-                || line
-                    .split_once(name)
-                    .is_some_and(|(place, rest)| place.contains(": line ") && rest.starts_with("  "))
-        })
+/// Whether a line says that a program did not run, or was killed. A script may expect that.
+fn reports_absence(line: &str) -> bool {
+    line == "Killed"
+        || line.ends_with(": command not found")
+        || line.contains(": can't open file '")
+        || line.contains("sh: ")
+            && [": not found", ": Permission denied", ": No such file or directory"]
+                .iter()
+                .any(|it| line.ends_with(it))
 }
 
 /// The worst error that was told of each command.

@@ -36,6 +36,7 @@ pub fn a_dead_thread_of_a_check_is_told() {
         ("eventually", "assert 0", 2, "had died: AssertionError in work"),
         ("setup", "{}[7]", 2, "had died: KeyError: 7"),
         ("finally", "import os; os.kill(os.getpid(), 11)", 2, "Segmentation fault"),
+        ("finally", "import os; os.system('chek')", 0, "chek: "),
         ("finally", "raise TimeoutError", 0, "exited with 0 after an error"),
         ("finally", "assert 0, 'not yet'", 0, "not violated"),
     ] {

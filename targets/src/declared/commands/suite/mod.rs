@@ -24,7 +24,7 @@ pub(super) use cause::{Cause, Rules, Sign};
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
 pub(super) use reported::merge as with_reported;
-pub(in crate::declared) use survived::logged_errors;
+pub(in crate::declared) use survived::{logged_errors, reports_signal};
 pub(super) use totals::totals;
 pub(in crate::declared) use uncaught::uncaught;
 

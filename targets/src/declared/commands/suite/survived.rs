@@ -52,8 +52,8 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
         let length = rest.split_inclusive('\n').take(2).map(str::len).sum();
         found(length, thread(), judged(&rust(&rest[..length])?, &[]))
     } else if line.starts_with("panic: ") || line.starts_with("fatal error: ") {
-        let (head, stacks) = rest.split_once("\n\n")?;
-        let is_report = stacks.starts_with("goroutine ") && head.lines().count() < 6;
+        let (head, _) = rest.split_once("\n\ngoroutine ")?;
+        let is_report = head.lines().count() < 200;
         let report = rest.get(..head.len() + "\n\ngoroutine ".len()).filter(|_| is_report)?;
         found(head.len(), Victim::Process, judged(&go(report)?, &[]))
     } else if let Some((_, served)) = line.split_once("http: panic serving ") {
@@ -67,6 +67,17 @@ fn report_at(output: &str, start: usize, line: &str) -> Option<LoggedError> {
         let span = start - before.len() + own + from..start + line.len();
         let (message, causes) = node(&output[span.clone()])?;
         Some(LoggedError { span, ended: Victim::Process, error: judged(&message, &causes)? })
+    } else if let Some((margin, _)) = line.split_once("panic: ").or_else(|| line.split_once("Node.js v"))
+        && !margin.is_empty()
+        && line.len() < REPORT_BYTES
+    {
+        let before = behind_margin(before, margin);
+        let plain = before.clone() + &behind_margin(rest, margin);
+        let report = report_at(&plain, before.len(), &line[margin.len()..])?;
+        found(line.len(), report.ended, Some(report.error))
+    } else if reports_signal(line.trim_end()) {
+        // A simulation reports a node's crashed child itself, and knows whether a fault excuses it.
+        found(line.len(), Victim::Nothing, judged(line, &[]))
     } else if line.starts_with("AssertionError") {
         // Its trace may be cut off.
         found(trace(rest).map_or(line.len(), |it| it.0), Victim::Nothing, judged(line, &[]))
@@ -90,6 +101,26 @@ fn names_class(line: &str) -> bool {
     let class = class.split_once(" in ").filter(|it| !it.1.contains(' ')).map_or(class, |it| it.0).trim_end();
     class.starts_with(|c: char| c.is_alphabetic() || c == '_')
         && class.chars().all(|c| c.is_alphanumeric() || "_.<>".contains(c))
+}
+
+/// Whether a shell says that a program has crashed. Bash puts the place before that, and the command after it.
+pub(in crate::declared) fn reports_signal(line: &str) -> bool {
+    ["Segmentation fault", "Aborted", "Bus error", "Illegal instruction", "Floating point exception"]
+        .iter()
+        .any(|name| {
+            line.trim_end_matches(" (core dumped)") == *name
+                || line
+                    .split_once(name)
+                    .is_some_and(|(place, rest)| place.contains(": line ") && rest.starts_with("  "))
+        })
+}
+
+/// The lines of a text that have a margin, without it.
+fn behind_margin(text: &str, margin: &str) -> String {
+    text.lines()
+        .filter_map(|it| it.get(margin.len()..).or((it.len() + 1 == margin.len()).then_some("")))
+        .flat_map(|it| [it, "\n"])
+        .collect()
 }
 
 fn is_frame(line: &str) -> bool {
@@ -167,7 +198,7 @@ fn python_victim(before: &str, is_from_top: bool) -> Victim {
     let is_worker = line.starts_with("Process ") && line.ends_with(':');
     if is_worker
         || line.contains("Exception in thread ")
-        || ["future: <Task finished", "handle: <"].iter().any(|it| line.contains(it))
+        || ["future: <", "handle: <", "in atexit"].iter().any(|it| line.contains(it))
     {
         Victim::Thread
     } else if is_from_top {
@@ -211,6 +242,13 @@ mod tests {
             );
             for (is_fatal, report) in [
                 (false, traceback(error)),
+                (true, format!("[w] panic: {error}\n[w] \n[w] goroutine 1 [running]:\n")),
+                (
+                    true,
+                    format!(
+                        "[w]   ^\n[w] \n[w] {error}\n[w]     at f (/app.js:3:9)\n[w] \n[w] Node.js v20.1.0\n"
+                    ),
+                ),
                 (false, traceback(error).replace(TRACEBACK, "")),
                 (
                     false,

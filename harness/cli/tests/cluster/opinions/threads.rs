@@ -37,6 +37,12 @@ pub fn a_dead_thread_of_a_check_is_told() {
         ("setup", "{}[7]", 2, "had died: KeyError: 7"),
         ("finally", "import os; os.kill(os.getpid(), 11)", 2, "Segmentation fault"),
         ("finally", "import os; os.system('chek')", 0, "chek: "),
+        (
+            "finally",
+            "raise Exception('canceling statement due to statement timeout')",
+            0,
+            "exited with 0 after",
+        ),
         ("finally", "raise TimeoutError", 0, "exited with 0 after an error"),
         ("finally", "assert 0, 'not yet'", 0, "not violated"),
     ] {

@@ -37,6 +37,7 @@ fn is_outage(message: &str) -> bool {
         "java.lang.NullPointerException",
     ];
     message.starts_with("TypeError: fetch failed")
+        || message.contains("due to statement timeout")
         || shown_by(message, None) == Sign::Outage && !BUGS.iter().any(|class| message.starts_with(class))
 }
 

@@ -81,6 +81,9 @@ pub struct Survey {
     /// The requests between roles that were not decoded, in words.
     #[serde(default)]
     pub undecoded: Vec<String>,
+    /// The ends of their connections.
+    #[serde(default)]
+    pub opaque: BTreeSet<Ends>,
 }
 
 impl Survey {

@@ -153,10 +153,13 @@ pub(crate) fn heal(deployment: &Deployment) -> Result<(), Error> {
         (take_lookups(deployment)?, deployment.proxy.early_lookups.get_or_init(BTreeSet::new));
     let lookups = late.union(early).map(|lookup| (lookup.0, lookup.1, late.contains(lookup))).collect();
     let role = |node| role_of(&*deployment.target, node).map(|role| role.name.clone());
-    let opaque =
-        board.opaque().into_iter().filter(|(ends, _)| ends.from.is_some_and(|it| role(it) != role(ends.to)));
-    let undecoded = opaque.map(|(ends, why)| deployment.undecoded(ends, why)).collect();
-    let survey = Survey { requests: board.take_seen(), lookups, undecoded };
+    let (undecoded, opaque) = board
+        .opaque()
+        .into_iter()
+        .filter(|(ends, _)| ends.from.is_some_and(|it| role(it) != role(ends.to)))
+        .map(|(ends, why)| (deployment.undecoded(ends, why), ends))
+        .unzip();
+    let survey = Survey { requests: board.take_seen(), lookups, undecoded, opaque };
     let text = format!("{} requests were decoded", survey.requests.iter().map(|it| it.count).sum::<u64>());
     let data = serde_json::from_value(serde_json::json!(survey)).unwrap_or_default();
     deployment.recorder.tell(Note { data, ..plain(Survey::NOTE, None, text) });

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use squall_campaign::campaign::RunPlan;
+use squall_cluster::connections::LOST_REPLY;
 use squall_engine::described::{Group, roles};
 use squall_facts::faults::Trait;
 
@@ -53,8 +54,13 @@ impl Layout {
                 .collect(),
         };
         let own_faults: BTreeSet<_> = Group::all(&*target).iter().flat_map(Group::own_faults).collect();
-        let built_in = Trait::OfApplications.faults().chain(Trait::ConnectionAge.faults()).map(str::to_owned);
-        let swept = built_in.chain(own_faults.clone()).filter(|fault| space.may_sweep(plan, fault)).collect();
+        let built_in =
+            Trait::OfApplications.faults().chain(Trait::ConnectionAge.faults()).chain([LOST_REPLY]);
+        let swept = built_in
+            .map(str::to_owned)
+            .chain(own_faults.clone())
+            .filter(|fault| space.may_sweep(plan, fault))
+            .collect();
         let spared = target.described().map(|it| it.spared()).unwrap_or_default();
         Layout { target: target.name().to_owned(), parts, own_faults, swept, spared }
     }

@@ -4,9 +4,10 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
+use squall_cluster::connections::LOST_REPLY;
 use squall_engine::protocol::merged;
 use squall_facts::faults::Trait;
-use squall_requests::{Protocol, Seen, Survey};
+use squall_requests::{Ends, Protocol, Seen, Survey};
 
 use super::layout::Layout;
 use super::space::Batch;
@@ -65,13 +66,18 @@ pub(super) fn ways(seen: &Seen) -> impl Iterator<Item = (&'static str, Json)> + 
 
 /// The options that select these requests, if one role sends them to another.
 fn aim_at(layout: &Layout, Seen { ends, kind, .. }: &Seen) -> Option<Json> {
-    let [from, to] = layout.caller_and_server(ends.from, ends.to)?.map(|part| &part.scope);
     let which = match (kind.protocol.has_routes(), kind.object.starts_with('/')) {
         (true, true) => json!({ "method": kind.verb, "route": kind.object }),
         (true, false) => json!({ "method": kind.verb }),
         (false, _) => json!({ "command": kind.to_string() }),
     };
-    Some(merged(&json!({ "from": from, "to": to, "port": ends.port }), &which))
+    Some(merged(&aim_between(layout, ends)?, &which))
+}
+
+/// The same for all requests between two ends.
+fn aim_between(layout: &Layout, ends: &Ends) -> Option<Json> {
+    let [from, to] = layout.caller_and_server(ends.from, ends.to)?.map(|part| &part.scope);
+    Some(json!({ "from": from, "to": to, "port": ends.port }))
 }
 
 impl Sweep {
@@ -102,6 +108,10 @@ impl Sweep {
                     json!({}),
                 );
             }
+        }
+        // A reply can be lost in any protocol.
+        for aim in survey.opaque.iter().filter_map(|ends| aim_between(layout, ends)) {
+            add(LOST_REPLY, json!({}), aim);
         }
         for &(by, of, is_repeated) in &survey.lookups {
             let Some([from, to]) = layout.caller_and_server(Some(by), of) else { continue };
@@ -186,6 +196,19 @@ impl Sweep {
 mod tests {
     use super::*;
     use crate::hunt::coverage::tests::layout;
+
+    #[test]
+    fn replies_between_roles_are_lost_in_unknown_protocols_unless_that_is_left_out() {
+        let opaque = [Some(0), Some(1), None].map(|from| Ends { from, to: 1, port: 5 }).into();
+        let survey = Survey { opaque, ..Survey::default() };
+        let next = |swept: &str| {
+            let mut sweep = Sweep::default();
+            sweep.add(&Layout { swept: [swept.to_owned()].into(), ..layout() }, &survey);
+            sweep.next().map(|batch| batch.each)
+        };
+        assert_eq!(next(LOST_REPLY), Some(vec![json!({ "from": "app", "to": "db", "port": 5 })]));
+        assert_eq!(next("request-error"), None);
+    }
 
     #[test]
     fn each_kind_fails_once_in_each_allowed_way_before_any_fails_again() {

@@ -21,7 +21,7 @@ impl Search<'_> {
         let (state, report) = (&self.record.state, &mut self.record.report);
         report.warnings.retain(|it| !it.starts_with(UNFINISHED));
         for requests in state.behaviours.values().flat_map(|it| &it.sweep.undecoded) {
-            let warning = format!("the sweep leaves out {requests}");
+            let warning = format!("the sweep cannot select {requests}");
             if !report.warnings.contains(&warning) {
                 self.observer.hunt_noted(&format!("warning: {warning}"));
                 report.warnings.push(warning);

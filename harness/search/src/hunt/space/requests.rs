@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use squall_campaign::campaign::{RunPlan, StepPlan};
+use squall_cluster::connections::LOST_REPLY;
 use squall_engine::described::OWN_FAULT;
 use squall_facts::faults::Trait;
 
@@ -15,6 +16,8 @@ use super::steps::{share, step};
 
 /// So many failures in a row exhaust the usual three attempts.
 const FIRST: u64 = 4;
+/// An exchange of many requests gets to its last ones only at a low share.
+const LOST_SHARES: [f64; 3] = [0.4, 0.1, 0.25];
 const DNS_KINDS: [&str; 5] = ["not-found", "failure", "slow", "stale", "timeout"];
 
 /// The faults of one run.
@@ -70,6 +73,10 @@ pub(super) fn schedule(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<
                 0 => options["first"] = FIRST.into(),
                 _ => options["share"] = dice.pick("requests.share", &[(0.1, 1), (0.3, 2), (0.6, 1)])?.into(),
             }
+        } else if fault == LOST_REPLY {
+            // Test commands may send only a dozen requests in a run.
+            (at, lasts) = (share(whole, 0.15), share(whole, 0.7));
+            options["share"] = LOST_SHARES[round as usize % LOST_SHARES.len()].into();
         } else if fault == "dns" {
             (options["kinds"], lasts) =
                 (DNS_KINDS[round as usize % DNS_KINDS.len()].into(), share(whole, 0.4));

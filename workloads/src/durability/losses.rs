@@ -69,11 +69,20 @@ impl Losses {
     }
 
     /// An acknowledged write that began after all writes of `seen` had ended. A delete may have found no row in its snapshot.
-    fn later_write<'a>(&self, steps: &[Step<'a>], seen: &Value) -> Option<Step<'a>> {
-        let ends = writers(steps, seen).map(|op| if op.outcome == Outcome::Ok { op.end } else { u64::MAX });
-        let end = ends.max().filter(|_| self.is_usually_timely)?;
+    fn later_write<'a>(&self, history: &History, steps: &[Step<'a>], seen: &Value) -> Option<Step<'a>> {
+        let end =
+            writers(steps, seen).map(|op| if op.outcome == Outcome::Ok { op.end } else { u64::MAX }).max()?;
+        let nodes = BTreeSet::from_iter(writers(steps, seen).map(|op| history.node_of(op.process)));
+        // Any store orders the writes that one node has got one after the other.
+        let is_timely = |op: &Op<'_>| {
+            self.is_usually_timely
+                || nodes.iter().all(|it| it.is_some() && *it == history.node_of(op.process))
+        };
         steps.iter().copied().find(|(op, access)| {
-            op.outcome == Outcome::Ok && op.start > end && matches!(access, Access::Write(it) if !it.is_nil())
+            op.outcome == Outcome::Ok
+                && op.start > end
+                && matches!(access, Access::Write(it) if !it.is_nil())
+                && is_timely(op)
         })
     }
 }
@@ -134,7 +143,8 @@ impl Losses {
                 operations: vec![change.0.index, read],
                 details: Default::default(),
             }));
-            doubt = doubt.or_else(|| Some(describe(key, self.later_write(steps, seen)?, read, seen)));
+            doubt =
+                doubt.or_else(|| Some(describe(key, self.later_write(history, steps, seen)?, read, seen)));
         }
         let omitted = count - anomalies.len();
         if let Some(last) = anomalies.last_mut().filter(|_| omitted > 0) {

@@ -1,7 +1,7 @@
 use squall_checkers::Valid;
 use squall_engine::generator::Context;
 use squall_engine::seed::Seed;
-use squall_history::{Builder, Event, EventKind, Order, Phase, Value};
+use squall_history::{Builder, Event, EventKind, Order, Phase, ProcessInfo, Value};
 
 use super::*;
 
@@ -85,6 +85,22 @@ fn an_element_is_lost_only_after_the_wait() {
     assert_eq!(judged("read-committed", &txns, SETTLE, list(&[2, 1])), Valid::Yes);
     assert_eq!(judged("read-committed", &txns, SETTLE, list(&[2])), Valid::No);
     assert_eq!(judged("read-committed", &txns, SETTLE / 2, list(&[2])), Valid::Unknown);
+}
+
+#[test]
+fn a_causal_store_may_reorder_only_the_writes_of_different_nodes() {
+    let txns = [(0, vec![("w", 1)]), (1, vec![("w", 2)])];
+    for (nodes, expected) in [(["n1", "n2"], Valid::Yes), (["n1", "n1"], Valid::Unknown)] {
+        let mut history = history(&txns, SETTLE, 1.into());
+        let on = |(node, process): (&str, u32)| ProcessInfo {
+            time: 0,
+            process,
+            worker: process,
+            node: node.into(),
+        };
+        history.processes = nodes.into_iter().zip(0..).map(on).collect();
+        assert_eq!(Losses::new(model("causal").unwrap()).check(&history, &Budget::default()).valid, expected);
+    }
 }
 
 #[test]

@@ -120,12 +120,14 @@ fn weak_losses(workloads: &str) {
         for (mode, code) in [("late", 0), ("forgets-weakly", 1)] {
             let store = tempfile::tempdir().expect("a temporary folder");
             let done = judged_in(store.path(), workload, &options, mode);
-            let again = crate::support::squall()
-                .arg("check")
-                .arg(store.path().join("latest").join(done.json["runs"][0]["name"].as_str().expect("a name")))
-                .output()
-                .expect("it runs");
-            assert_eq!(again.status.code(), Some(code), "{workload}, {mode}: {again:?}");
+            let run =
+                store.path().join("latest").join(done.json["runs"][0]["name"].as_str().expect("a name"));
+            let other_model = (workload == "append").then_some(&["--consistency", "si"][..]);
+            for flags in other_model.into_iter().chain([&[][..]]) {
+                let again =
+                    crate::support::squall().arg("check").arg(&run).args(flags).output().expect("it runs");
+                assert_eq!(again.status.code(), Some(code), "{workload}, {mode}: {again:?}");
+            }
             assert_eq!(done.code, Some(code), "{workload}, {mode}: {}", done.stderr);
             let finding = if workload == "bank" { "Account " } else { "but the final read" };
             assert_eq!(done.stderr.contains(finding), code == 1, "{workload}, {mode}: {}", done.stderr);

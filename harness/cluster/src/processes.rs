@@ -1,6 +1,6 @@
 //! Faults on the single processes of a node. This is not part of the stable API.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::Error;
 
@@ -26,6 +26,11 @@ pub trait Processes: Send + Sync {
     /// The first crash of each name and signal since the last call. Linux tells only a process's parent, so a real node has none.
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
         Ok(Vec::new())
+    }
+
+    /// The time until each of the node's TCP connections that waits after a timeout has tried again.
+    fn backoff(&self, _programs: &[u32]) -> Result<Duration, Error> {
+        Ok(Duration::ZERO)
     }
 
     /// Lets the programs and their descendants open only `room` more descriptors than they have.

@@ -278,6 +278,14 @@ impl Deployment {
         self.programs(node).iter().map(pid).collect()
     }
 
+    /// The time until each connection of the nodes that waits after a timeout has tried again.
+    pub(crate) fn backoff(&self) -> Result<Duration, Error> {
+        self.nodes.iter().enumerate().try_fold(Duration::ZERO, |longest, (index, node)| {
+            let Some((processes, pids)) = node.processes().zip(self.pids(index)) else { return Ok(longest) };
+            Ok(longest.max(processes.backoff(&pids)?))
+        })
+    }
+
     /// Starts those programs of a node that are not running, except single programs that a fault keeps down.
     pub async fn start(&self, node: usize) -> Result<(), Error> {
         let mut starting = Vec::new();

@@ -667,6 +667,8 @@ impl<'a> ActiveRun<'a> {
         let generator = self.spec.workload.finish(&self.setting());
         let settle = self.spec.workload.settle(&self.spec.consistency);
         if recovered && generator.is_some() && !settle.is_zero() {
+            // After a long partition, TCP may stay silent for as long again.
+            let settle = settle + self.deployment.backoff()?;
             self.deployment.set_awaited(Some(format!("replicas to converge ({settle:?})")));
             tokio::select! {
                 () = tokio::time::sleep(settle) => {}

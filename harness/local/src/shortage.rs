@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -72,12 +73,27 @@ fn has_waiting_caller(pid: i32) -> bool {
             .flat_map(|it| std::fs::read_link(format!("/proc/{pid}/fd/{it}")));
         links.any(|link| link.as_os_str() == &*format!("socket:[{inode}]"))
     };
-    let tables = ["tcp", "tcp6"]
-        .map(|it| std::fs::read_to_string(format!("/proc/{pid}/net/{it}")).unwrap_or_default());
-    tables.concat().lines().any(|line| match Vec::from_iter(line.split_whitespace())[..] {
+    tcp_sockets(pid).lines().any(|line| match Vec::from_iter(line.split_whitespace())[..] {
         [_, _, _, "0A", queues, _, _, _, _, inode, ..] => !queues.ends_with(":00000000") && is_own(inode),
         _ => false,
     })
+}
+
+/// The tables of the TCP sockets in a process's network namespace.
+fn tcp_sockets(pid: i32) -> String {
+    ["tcp", "tcp6"]
+        .map(|it| std::fs::read_to_string(format!("/proc/{pid}/net/{it}")).unwrap_or_default())
+        .concat()
+}
+
+/// When the socket of such a row retransmits next, if it is open and has done so after a timeout.
+fn retransmission(row: &str) -> Option<Duration> {
+    let [_, _, _, "01" | "02" | "08", _, timer, count, ..] = Vec::from_iter(row.split_whitespace())[..]
+    else {
+        return None;
+    };
+    let hundredths = u64::from_str_radix(timer.strip_prefix("01:")?, 16).ok()?;
+    (count != "00000000").then(|| Duration::from_millis(10 * hundredths))
 }
 
 fn is_large(pid: i32) -> bool {
@@ -102,6 +118,11 @@ impl Processes for Shortage {
             let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).ok()?;
             kill(Pid::from_raw(*pid), Signal::SIGKILL).ok().map(|()| name.trim_end().to_owned())
         }))
+    }
+
+    fn backoff(&self, programs: &[u32]) -> Result<Duration, Error> {
+        let sockets = programs.first().map(|pid| tcp_sockets(*pid as i32)).unwrap_or_default();
+        Ok(sockets.lines().filter_map(retransmission).max().unwrap_or_default())
     }
 
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {

@@ -26,7 +26,8 @@ pub(crate) unsafe fn call(number: u64, args: [u64; 4]) -> io::Result<u64> {
 /// Makes a call whose arguments are all numbers.
 pub(crate) fn plain(number: u64, args: [u64; 4]) -> io::Result<u64> {
     assert!(
-        (own::FORGET..=own::LACKED_DESCRIPTORS).contains(&number) && number != own::KILL_CHILD,
+        (own::FORGET..=own::BACKOFF).contains(&number)
+            && ![own::KILL_CHILD, own::TAKE_CRASH].contains(&number),
         "the call {number:#x} may take pointers"
     );
     // SAFETY: these calls read and write nothing.

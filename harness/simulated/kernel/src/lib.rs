@@ -191,6 +191,9 @@ pub mod own {
     /// Returns its signal, or 0 if there is none.
     #[doc(hidden)]
     pub const TAKE_CRASH: u64 = 0x5351_0036;
+    /// Returns the nanoseconds until each connection of a node that waits after a timeout has tried again: the node's place.
+    #[doc(hidden)]
+    pub const BACKOFF: u64 = 0x5351_0037;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
     pub const POINTS: u64 = 0x5351_0020;
 }

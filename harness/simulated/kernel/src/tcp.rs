@@ -19,6 +19,10 @@ const REFUSAL: u64 = 2;
 /// The way back lets only a reset pass, so only a closed port can answer.
 const REFUSAL_IF_CLOSED: u64 = 3;
 
+fn syn_timeout(attempts: u64) -> u64 {
+    ATTEMPT << attempts.saturating_sub(1).min(7)
+}
+
 impl Kernel {
     pub(crate) fn listen(&mut self, file: usize, backlog: u32) -> i64 {
         let f = &self.files[file];
@@ -130,7 +134,17 @@ impl Kernel {
     fn await_timeout(&mut self, file: usize) {
         let (last, f) = (self.last_attempt(file).max(self.now), &mut self.files[file]);
         f.period = NOTHING;
-        self.timers.set(THREADS + file, last.min(self.now + (ATTEMPT << (f.count - 1).min(7))));
+        self.timers.set(THREADS + file, last.min(self.now + syn_timeout(f.count)));
+    }
+
+    /// Answers [`crate::own::BACKOFF`].
+    pub(crate) fn backoff(&self, host: u8) -> u64 {
+        let due = self.files.iter().filter(|f| f.host == host).filter_map(|f| match f.kind {
+            Kind::Connecting if f.period == NOTHING => Some(f.made + syn_timeout(f.count)),
+            Kind::Stream => f.end.sending.retransmission(),
+            _ => None,
+        });
+        due.max().map_or(0, |due| due.saturating_sub(self.now))
     }
 
     /// Handles the answer to a SYN, or its timeout.

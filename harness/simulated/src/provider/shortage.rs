@@ -1,5 +1,7 @@
 //! Faults on the single processes of a simulated node.
 
+use std::time::Duration;
+
 use squall_cluster::processes::{ChildCrash, Processes, SMALL};
 use squall_cluster::{Error, Node};
 use squall_kernel::own;
@@ -20,6 +22,10 @@ impl Processes for SimulatedNode {
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
         let all: Result<_, _> = std::iter::from_fn(|| within::take_crash(self.index()).transpose()).collect();
         all.map_err(|e| Error::io("asking for the crashes of simulated processes", e))
+    }
+
+    fn backoff(&self, _: &[u32]) -> Result<Duration, Error> {
+        ask(own::BACKOFF, self.index() as u64, 0).map(Duration::from_nanos)
     }
 
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {

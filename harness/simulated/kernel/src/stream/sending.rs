@@ -72,6 +72,11 @@ impl Sending {
         expiries: 0,
     };
 
+    /// When it retransmits next, if it has done so after a timeout.
+    pub fn retransmission(&self) -> Option<u64> {
+        (self.stalled != 0).then_some(self.due)
+    }
+
     /// For a connection whose handshake took this long.
     pub fn new(round_trip: u64) -> Sending {
         Sending { window: FIRST_WINDOW, round_trip, variation: round_trip / 2, ..Sending::ZERO }

@@ -340,7 +340,7 @@ impl Part {
             return Ok(());
         }
         self.ready(node, via).await?;
-        self.passes(&self.definition.healed, node, via).await
+        self.passes(&Vec::from_iter(self.definition.healed.iter().map(probe::unlimited)), node, via).await
     }
 
     pub(super) fn has_option(&self, option: &str, value: &str) -> bool {

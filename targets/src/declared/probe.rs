@@ -19,6 +19,8 @@ use crate::http::Http;
 /// so probes in quick succession would cost more than the system under test.
 pub(super) const SIMULATED_PAUSE: Duration = Duration::from_millis(250);
 
+const DEFAULT_LIMIT: Duration = Duration::from_secs(10);
+
 /// Whether the probe starts a program in virtual time.
 pub(super) fn is_simulated_command(target: &Part, probe: &ProbeOf) -> bool {
     let first = target.nodes.get().and_then(|nodes| nodes.first());
@@ -103,7 +105,18 @@ pub(super) fn filled_in<'a>(text: &'a str, values: &BTreeMap<String, String>) ->
 /// The `limit` of a command that may take longer than the default. The engine's own timeout grows too slowly for it.
 pub(super) fn raised_limit(probe: &ProbeOf) -> Option<Duration> {
     match probe {
-        ProbeOf::Command { limit, .. } if *limit > Duration::from_secs(10) => Some(*limit),
+        ProbeOf::Command { limit, .. } if *limit > DEFAULT_LIMIT => Some(*limit),
         _ => None,
     }
+}
+
+/// The probe without a default `limit`, so that only the engine's timeout ends it. `healed` may wait for replicas.
+pub(super) fn unlimited(probe: &ProbeOf) -> ProbeOf {
+    let mut probe = probe.clone();
+    if let ProbeOf::Command { limit, .. } = &mut probe
+        && *limit == DEFAULT_LIMIT
+    {
+        *limit = Duration::from_secs(24 * 3600);
+    }
+    probe
 }

@@ -52,6 +52,7 @@ pub(crate) struct Misses {
     pub refused: u32,
     /// How many have failed without a timeout. Unlike `refused`, this includes all reads.
     declined: u32,
+    pub timeouts: u32,
     /// Whether a function that works may fail this often in a row, as a rare compare-and-set or lookup does.
     pub may_be_chance: bool,
     /// Of the last one that was no usual refusal, if there is any: its error, and whether it was a refusal.
@@ -138,6 +139,7 @@ impl RecoveryCriteria {
                 state.open.extend((!is_usual).then(|| (criterion, Misses::default())));
             } else if let Some(misses) = state.open.get_mut(&criterion) {
                 misses.count += 1;
+                misses.timeouts += u32::from(has_timed_out);
                 misses.declined += u32::from(is_declined);
                 let is_refused =
                     is_refused || may_be_refused || odds.is_some() && is_declined && keeps_connection;

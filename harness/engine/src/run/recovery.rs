@@ -24,6 +24,8 @@ const ROUND_TIME: Duration = Duration::from_secs(8);
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
+/// The same if the client may only have to connect again.
+const OLD_CONNECTIONS: &str = "old-connections";
 const COMMAND_LIMIT: Duration = Duration::from_secs(10);
 const SILENT_CLIENT: &str = "the client sent nothing to any node after the probes had passed, so it or its library is stuck; it may \
     keep a dead connection";
@@ -95,6 +97,12 @@ impl ActiveRun<'_> {
         } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
             if !self.serves_new_connections(load).await? {
                 if traffic.and_then(|it| it.sent()) == Some(0) {
+                    // A library that never answers has a bug. One that reports errors may leave reconnecting to its caller.
+                    if misses.timeouts == 0 && self.spec.target.described().is_some() {
+                        let why =
+                            format!("{SILENT_CLIENT} ({}); let it connect again", attempts(misses, seconds));
+                        return Ok(self.note_undecided(Some(OLD_CONNECTIONS), why));
+                    }
                     self.note("warning", SILENT_CLIENT.to_owned());
                 }
                 return Ok(self.note_stall(criterion, misses, seconds));
@@ -104,7 +112,7 @@ impl ActiveRun<'_> {
                  broken connection as closed. If those were still open, the system has stopped serving them",
                 attempts(misses, seconds)
             );
-            self.note_undecided(Some("old-connections"), why)
+            self.note_undecided(Some(OLD_CONNECTIONS), why)
         } else if !missed.is_empty() {
             self.note_each("refusing", &missed, |what, misses| {
                 let attempts = attempts(misses, seconds);
@@ -263,6 +271,7 @@ impl ActiveRun<'_> {
         let mut last = vec![String::new(); deployment.nodes.len()];
         let (mut restarted, mut has_relapsed, mut is_late) = (false, false, false);
         let (mut was_cut_off, mut was_patient) = (false, self.spec.target.described().is_none());
+        let mut last_try = None;
         loop {
             let interrupted = deployment.stop.is_stopped();
             let tired = healed.elapsed() > SPOILT_LIMIT;
@@ -270,7 +279,7 @@ impl ActiveRun<'_> {
             // The restart of a node that hangs after a disk error must not wait for that.
             let may_wait = restarted || !(0..last.len()).any(|node| deployment.excuses.ever(node));
             let is_patient = was_cut_off && may_wait && !std::mem::replace(&mut was_patient, true);
-            let least = if is_patient { COMMAND_LIMIT } else { Duration::ZERO };
+            let least = last_try.or(is_patient.then_some(COMMAND_LIMIT)).unwrap_or_default();
             let (ask, asked) = (ready::patience(self.spec.op_timeout.max(least), begun), Instant::now());
             let mut waiting =
                 ready::ask_all(deployment, ask, ready::Question::Healed { tired }, &mut last).await;
@@ -283,7 +292,7 @@ impl ActiveRun<'_> {
                 has_relapsed |= !waiting.is_empty();
             }
             if waiting.is_empty() {
-                if is_late && is_patient {
+                if is_late && (is_patient || last_try.is_some()) {
                     self.note("warning", "a slow probe passed only after `recovery_limit`".to_owned());
                 } else if is_late {
                     let first = self.first_start.as_secs_f64();
@@ -324,6 +333,12 @@ impl ActiveRun<'_> {
                 > self.spec.recovery_limit + crate::deployment::lifecycle::start_period(deployment, &waiting);
             // A restart cannot be expected to be quicker than the first start.
             if is_late && (was_patient || !was_cut_off) && begun.elapsed() > self.first_start.mul_f64(1.25) {
+                if was_cut_off && last_try.is_none() {
+                    last_try = ready::last_try(deployment, self.spec.recovery_limit).filter(|it| *it > ask);
+                    if last_try.is_some() {
+                        continue;
+                    }
+                }
                 self.note_unready(&waiting, &last, has_relapsed, seconds);
                 return None;
             }

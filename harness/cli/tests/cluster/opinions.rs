@@ -1,6 +1,7 @@
 //! What a hunt says beside its findings: whether the test can fail, whether the real kernel agrees, and what else its
 //! runs have shown.
 
+mod innocents;
 mod notices;
 mod parts;
 mod threads;
@@ -29,6 +30,16 @@ pub fn tests() -> Vec<Test> {
         Test::new(
             "a_dead_thread_of_a_verifier_leaves_no_verdict",
             threads::a_dead_thread_of_a_verifier_leaves_no_verdict,
+        ),
+        Test::new("a_failure_behind_exit_code_0_is_not_green", threads::a_printed_failure_leaves_no_verdict),
+        Test::new("a_replica_may_wait_for_tcp", || innocents::a_replica_may_wait_for_tcp("simulated")),
+        Test::new(
+            "a_check_that_cannot_be_loaded_is_no_violation",
+            innocents::a_check_that_cannot_be_loaded_is_no_violation,
+        ),
+        Test::new(
+            "a_client_that_never_connects_again_leaves_no_verdict",
+            innocents::a_client_that_never_connects_again_leaves_no_verdict,
         ),
         Test::new("a_slow_probe_gets_its_limit", parts::a_slow_probe_gets_its_limit),
         Test::new("hunts_cut_the_power_early", notices::the_role_with_files_loses_power_first),
@@ -108,6 +119,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_notice_an_exit_that_is_no_crash", notices::an_ordinary_exit_is_a_warning),
         Test::new("hunts_notice_the_age_of_lost_writes", notices::the_age_of_lost_writes_is_tested_or_named),
         clusters("hunts_notice_a_full_store", notices::a_full_store_loses_no_finding),
+        clusters("a_replica_may_wait_for_tcp_on_local", || innocents::a_replica_may_wait_for_tcp("local")),
         clusters("hunts_harm_on_local", harms_work_on_local),
         clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
         clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),

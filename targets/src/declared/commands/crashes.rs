@@ -115,7 +115,7 @@ impl<'a> Crashes<'a> {
 
     /// There is no network, so an error such as `EOFError` is no outage.
     fn hidden(&self, execution: &Execution) -> Option<(Hidden, String)> {
-        let (weight, message) = hidden::worst(&Rules::of(self.executor.test), &execution.whole)?;
+        let (weight, message) = hidden::worst(&Rules::of(self.executor.test), execution, false)?;
         Some((if weight == Hidden::Outage { Hidden::Death } else { weight }, message))
     }
 
@@ -323,10 +323,11 @@ impl<'a> Crashes<'a> {
                 "after {states} states, {} of {kinds} kinds were still untried; raise `states` of `test`, or let `write` do less",
                 kinds - kinds_covered
             )),
-            () => self.deaths().hidden.as_ref().filter(|it| it.0 == Hidden::Death).map(|(_, message)| format!(
-                "after a crash, `verify` exited with 0 although a thread or a child of it had died ({message}). Let it fail then, or \
-                 keep an expected error out of its output"
-            )),
+            () => self.deaths().hidden.as_ref().and_then(|(weight, message)| Some(format!(
+                "after a crash, `verify` exited with 0 although {} ({message}). Let it fail then, or keep an expected error out of \
+                 its output",
+                weight.doubt()?
+            ))),
         };
         if failed > 0 && states > 0 {
             self.properties.warn(format!("{failed} failed among {text}"));

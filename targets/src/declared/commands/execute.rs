@@ -65,6 +65,8 @@ pub(super) struct Execution {
     pub is_declared_wrong: bool,
     /// The worst error in its output, with the message, if it has passed.
     pub hidden: Option<(super::hidden::Hidden, String)>,
+    /// The name of its Python script, if it is nothing else.
+    pub script: Option<String>,
     /// The node on which it ran, or whose placeholders it had.
     pub node: usize,
     /// Its traffic, if the network has seen it and its causes depend on it.
@@ -83,6 +85,7 @@ impl Execution {
             has_failed_cases: false,
             is_declared_wrong: false,
             hidden: None,
+            script: None,
             node: 0,
             timeline: None,
         }
@@ -360,7 +363,9 @@ impl<'a> Executor<'a> {
             Some(Err(_)) if on_node && !on.is_free(node) => hit(),
             Some(Err(error)) => return Err(not_started(error.to_string())),
         };
-        let mut execution = Execution { node, timeline, ..Execution::new(ended, how, output, invoked) };
+        let script = super::hidden::lone_script(&program.argv);
+        let mut execution =
+            Execution { node, timeline, script, ..Execution::new(ended, how, output, invoked) };
         if let Some((reporters, file)) = reporting {
             traces.reported = reporters.take(host, &file, &command.name, ended == Ended::Passed).await?;
         }
@@ -373,6 +378,12 @@ impl<'a> Executor<'a> {
             }
             traces.is_calm = !on.was_harmed();
             reader.complete(&command.name, &mut execution, &traces);
+            // Other commands are judged by their first execution, which has no faults.
+            let is_judged_late =
+                self.test.has_templates() || matches!(command.kind, Kind::Eventually | Kind::Finally);
+            if let Some(line) = super::loading::error(&execution).filter(|_| is_judged_late) {
+                return Err(not_started(first_words(line)));
+            }
             self.hidden.tell(on, command, &execution);
             if is_of_workload {
                 self.learn_from(&command.name, &execution);

@@ -2,6 +2,7 @@
 //! is never a violation.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::sync::{Mutex, PoisonError};
 
 use squall_engine::Deployment;
@@ -21,12 +22,47 @@ pub(super) enum Hidden {
     Outage,
     /// The error may have been handled.
     Error,
+    /// A script has printed a failed assertion or a wrong answer. It may have tried again, or not.
+    Failure,
     /// Another error has ended a thread or a process.
     Death,
 }
 
-/// The worst error in the output of a command that has passed, with its message.
-pub(super) fn worst(rules: &Rules, output: &str) -> Option<(Hidden, String)> {
+impl Hidden {
+    /// What has happened, if it leaves the run without a verdict.
+    pub fn doubt(self) -> Option<&'static str> {
+        match self {
+            Hidden::Outage | Hidden::Error => None,
+            Hidden::Failure => Some("it had printed a failure"),
+            Hidden::Death => Some("a thread or a process of it had died"),
+        }
+    }
+}
+
+/// The name of the file that a command gives to Python, if it starts nothing else.
+pub(super) fn lone_script(argv: &[OsString]) -> Option<String> {
+    let argv = Vec::from_iter(argv.iter().filter_map(|it| it.to_str()));
+    let words = match argv[..] {
+        [_, "-c", line] if line.trim().contains(['|', ';', '&', '(', '`', '\n']) => {
+            return None;
+        }
+        [_, "-c", line] => Vec::from_iter(line.split_whitespace()),
+        _ => argv,
+    };
+    let mut names = words.into_iter().filter_map(|word| word.rsplit('/').next());
+    let first = names.find(|it| !it.starts_with("python") && !it.starts_with('-'))?;
+    first.ends_with(".py").then(|| first.to_owned())
+}
+
+/// Whether a traceback begins in this script.
+fn begins_in(report: &str, script: &str) -> bool {
+    let file = report.lines().nth(1).and_then(|frame| frame.split('"').nth(1));
+    file.and_then(|it| it.rsplit('/').next()) == Some(script)
+}
+
+/// The worst error in the output of a command that has passed, with its message. The runner of a suite judges its own assertions.
+pub(super) fn worst(rules: &Rules, execution: &Execution, is_suite: bool) -> Option<(Hidden, String)> {
+    let output = &*execution.whole;
     let weigh = |(message, is_outage, is_fatal): (String, bool, bool)| {
         let case = Case::failed("", vec![message.clone()]);
         let weight = match (rules.cause(&case.messages, None), Sign::of(&case)) {
@@ -34,17 +70,32 @@ pub(super) fn worst(rules: &Rules, output: &str) -> Option<(Hidden, String)> {
             (Some(Cause::WrongAnswer), _) | (_, Sign::Assertion | Sign::Mixed) if is_fatal => {
                 Some(Hidden::Death)
             }
+            (Some(Cause::WrongAnswer), _) if !is_suite => Some(Hidden::Failure),
+            (_, Sign::Assertion | Sign::Mixed) if !is_suite && reports_assertion(&message) => {
+                Some(Hidden::Failure)
+            }
             _ if is_outage => is_fatal.then_some(Hidden::Outage),
             _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
         };
         Some((weight?, message))
     };
     let traces = logged_errors(output).into_iter().map(
-        |LoggedError { error: Uncaught { message, is_outage }, ended, .. }| {
-            let is_fatal = ended != Victim::Nothing || reports_signal(&message);
+        |LoggedError { error: Uncaught { message, is_outage }, ended, span }| {
+            // A script that exits with 0 has caught its own exception.
+            let is_caught = ended == Victim::Process
+                && execution.script.as_ref().is_some_and(|it| begins_in(&output[span], it));
+            let is_fatal = ended != Victim::Nothing && !is_caught || reports_signal(&message);
             (message, is_outage, is_fatal)
         },
     );
+    // Indented lines are source code, and a shell marks the commands that it traces with a plus.
+    let failures = output
+        .lines()
+        .filter(|line| !is_suite && !line.starts_with('+'))
+        .filter(|line| {
+            rules.names_wrong_answer(line) || !line.starts_with([' ', '\t']) && reports_assertion(line)
+        })
+        .map(|it| (first_words(it), false, false));
     let absent = output
         .lines()
         .filter(|line| reports_absence(line))
@@ -54,7 +105,14 @@ pub(super) fn worst(rules: &Rules, output: &str) -> Option<(Hidden, String)> {
         let is_outage = Sign::of(&Case::failed("", vec![it.to_owned()])) == Sign::Outage;
         (first_words(it).to_string(), is_outage, false)
     });
-    traces.chain(absent).chain(last).filter_map(weigh).max()
+    traces.chain(failures).chain(absent).chain(last).filter_map(weigh).max()
+}
+
+/// Whether a line has the words with which a runtime reports a failed assertion.
+fn reports_assertion(line: &str) -> bool {
+    ["AssertionError", "Assertion failed", "assertion failed", "Assertion `"]
+        .iter()
+        .any(|it| line.contains(it))
 }
 
 /// Whether a line says that a program did not run, or was killed. A script may expect that.
@@ -86,10 +144,10 @@ impl Told {
         }
         told.insert(name.clone(), *weight);
         let properties = Properties::new(on.recorder.clone());
-        if *weight >= Hidden::Death {
+        if let Some(what) = weight.doubt() {
             let why = format!(
-                "it exited with 0, but a thread or a process of it had died: {message}; let it fail then, as with `set -o pipefail`, or \
-                 add a harmless message to `outage` under `test`"
+                "it exited with 0, but {what}: {message}; let it fail then, as with `set -o pipefail`. If the message is harmless, \
+                 let `outage` under `test` match it, and `wrong_answer` not"
             );
             properties.record(FINALLY, &format!("a part of {name}"), None, &why, &[]);
         } else {

@@ -29,6 +29,7 @@ mod hidden;
 mod hosts;
 mod judge;
 mod ledger;
+mod loading;
 mod outcome;
 mod pace;
 mod plan;

@@ -163,4 +163,19 @@ pub fn a_slow_probe_gets_its_limit() {
         let project = Project::with("", json!({"roles": {"db": {"healed": probe}}}));
         project.squall(0, "run campaign.yaml --provider simulated");
     }
+    let sleep = |seconds: u32| json!({"command": format!("sleep {seconds}")});
+    for (key, probes, code) in [
+        ("healed", vec![sleep(15)], 0),
+        ("healed", vec![sleep(9); 3], 0),
+        ("ready", vec![sleep(9)], 0),
+        ("healed", vec![sleep(1000)], 1),
+    ] {
+        let project = Project::with("", json!({}));
+        let mut target: serde_json::Value = serde_json::from_str(&project.read("target.yaml")).expect("JSON");
+        target["roles"]["db"][key] = probes.into();
+        project.write("target.yaml", &target.to_string());
+        project
+            .write("campaign.yaml", &super::CAMPAIGN.replace("recovery_limit: 10s", "recovery_limit: 60s"));
+        project.squall(code, "run campaign.yaml --provider simulated");
+    }
 }

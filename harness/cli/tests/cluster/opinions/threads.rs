@@ -5,7 +5,7 @@ use serde_json::json;
 use super::Project;
 use super::parts::before_start;
 
-const REQUEST: &str = "bash -c 'exec 3<>/dev/tcp/db/7000; echo get 0 >&3; read <&3'";
+pub const REQUEST: &str = "bash -c 'exec 3<>/dev/tcp/db/7000; echo get 0 >&3; read <&3'";
 const SCRIPT: &str = "/usr/bin/python3 -S {dir}/dies.py";
 
 /// A script that runs a statement in a thread, and goes on.
@@ -51,6 +51,31 @@ pub fn a_dead_thread_of_a_check_is_told() {
         test[key] = format!("{SCRIPT}; {REQUEST}").into();
         let project = Project::with("", json!({ "test": test }));
         dies(&project, statement);
+        let done = project.squall(code, "run campaign.yaml --provider simulated --seed 1");
+        assert!(done.json.to_string().contains(says), "{}", done.json);
+    }
+}
+
+pub fn a_printed_failure_leaves_no_verdict() {
+    let caught = |statement| {
+        format!(
+            "import socket, traceback\nlink = socket.create_connection(('db', 7000))\nlink.send(b'get 0\\n')\nlink.recv(9)\n\
+             try:\n    {statement}\nexcept Exception:\n    traceback.print_exc()\n"
+        )
+    };
+    for (statement, code, says) in [
+        ("print('FAIL: order 7')", 2, "printed a failure: FAIL: order 7"),
+        ("print('Assertion failed: order 7')", 2, "printed a failure: Assertion failed"),
+        ("print([AssertionError('order 7')])", 2, "printed a failure: [AssertionError"),
+        ("assert 0, 'order 7'", 2, "printed a failure: AssertionError"),
+        ("assert 0, 'not yet'", 0, "not violated"),
+        ("int('x')", 0, "exited with 0 after an error (ValueError"),
+    ] {
+        let test = json!({
+            "workload": REQUEST, "pause": "50ms", "finally": SCRIPT, "wrong_answer": "FAIL", "outage": "not yet",
+        });
+        let project = Project::with("", json!({ "test": test }));
+        project.write("dies.py", &caught(statement));
         let done = project.squall(code, "run campaign.yaml --provider simulated --seed 1");
         assert!(done.json.to_string().contains(says), "{}", done.json);
     }

@@ -38,6 +38,20 @@ if CHECKS == "arithmetic":
     def double(node, op):
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
 
+elif CHECKS == "gives-up":
+    errors = []
+
+    @squall.operation(value=lambda draw: draw.unique)
+    def add(node, op):
+        if errors:
+            raise ConnectionError("the connection is closed")
+        try:
+            total = ask(node, b"add", op.value)
+        except OSError as error:
+            errors.append(error)
+            raise
+        squall.always("the total grows", total > 0)
+
 elif CHECKS == "built-in":
 
     @squall.handle("counter.add")

@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from .dice import Dice
 from .project import Map, Project
+from .system import PYTHON
 
 Change = Callable[[Dice, Project], None]
 
@@ -173,6 +174,12 @@ def fail_a_known_check(dice: Dice, project: Project) -> None:
 
 def add_a_hanging_check(dice: Dice, project: Project) -> None:
     project.top["test"]["finally"]["audit"] = "sleep infinity"
+
+
+def add_an_unloadable_check(dice: Dice, project: Project) -> None:
+    command = dice.pick("missing", "{dir}/missing.py -mmissing")
+    key = dice.pick("unloadable", "finally eventually")
+    project.top["test"][key] = {"balance": [*PYTHON, command]}
 
 
 def add_a_stray_check(dice: Dice, project: Project) -> None:

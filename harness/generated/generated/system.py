@@ -138,7 +138,13 @@ def seed_database(dice: Dice, project: Project, role: Map) -> None:
             "after": {"port": "client"},
             "command": seed,
         }
-    probe = project.store("probe", server=SELF, seeded="yes")
+    # It may wait for replicas, within the default `recovery_limit`.
+    is_slow = (
+        dice["trial"] == "run"
+        and dice["provider"] == "simulated"
+        and dice.one_in("slow-probe", 3)
+    )
+    probe = project.store("probe", server=SELF, seeded="yes", waits=is_slow and 15000)
     role["healed"] = {"command": probe, "contains": "serves"}
 
 

@@ -115,6 +115,8 @@ class Trial:
             and self.pair.dice["way"] != "crash"
         ):
             done = self.start("broken", self.pair.broken, MORE_SEEDS, SEEDS)
+        if done.code == 1 and twist.is_innocent:
+            return "wrong"
         if done.code != 0:
             return "right" if done.code in (1, 2, 254, 255) else "wrong"
         if twist.named and re.search(twist.named, done.output):

@@ -24,6 +24,8 @@ class Twist:
     accepts: bool = False
     #: Whether a hunt's first seeds must show the bug.
     is_shallow: bool = False
+    #: Whether only the test is wrong, so that a violation is the wrong colour too.
+    is_innocent: bool = False
     weight: int = 2
 
 
@@ -467,6 +469,12 @@ TWISTS: dict[str, Twist] = {
         changes.careless("plain-assert"),
         needs="kill",
     ),
+    "failure-exits-with-0": Twist(
+        {**CHECKED, "way": "commands", "report": "plain words"},
+        LOSES,
+        changes.careless("exits-with-0"),
+        weight=1,
+    ),
     "checks-nothing": Twist(
         {
             **OWN,
@@ -511,6 +519,12 @@ TWISTS: dict[str, Twist] = {
             ("misspelt-state", MEMBERS, changes.misspell_state),
         )
     },
+    "check-cannot-be-loaded": Twist(
+        {"way": "commands", "form": "roles plain", "report": "plain tap code"},
+        change=changes.add_an_unloadable_check,
+        is_innocent=True,
+        weight=1,
+    ),
     "stray-command": Twist(
         {"way": "templates", "form": "roles plain", "consumer": "none"},
         change=changes.add_a_stray_check,
@@ -590,7 +604,10 @@ TWISTS: dict[str, Twist] = {
         {"twins": "yes", "form": "roles"}, change=changes.break_twins, weight=1
     ),
     "test-misses-the-server": Twist(
-        {"way": "commands templates"}, change=changes.miss_the_server, weight=1
+        {"way": "commands templates"},
+        change=changes.miss_the_server,
+        is_innocent=True,
+        weight=1,
     ),
     "expected-bug-is-gone": Twist(
         {

@@ -33,7 +33,15 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 74] = [
+const NIGHTLY: [(&str, &str, &str); 78] = [
+    (
+        "lost_replies_of_rare_requests",
+        "1-4",
+        "twist=repeats trial=hunt way=commands form=roles,compose members=none shrinks=no",
+    ),
+    ("failures_behind_exit_code_0", "1-4", "twist=failure-exits-with-0 members=none apps=0"),
+    ("checks_that_cannot_be_loaded", "1-2", "twist=check-cannot-be-loaded members=none apps=0"),
+    ("slow_probes", "1-2", "twist=loses trial=run seeded=yes slow-probe=yes members=none"),
     ("power_loss_after_a_stop", "1-2", "twist=no-flush-after-a-stop trial=hunt shrinks=no"),
     ("panics_of_children", "1-2", "twist=child-panics trial=hunt members=none apps=0 shrinks=no"),
     (

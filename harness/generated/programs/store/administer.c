@@ -19,6 +19,7 @@ int seed(void) {
 int compact(void) { return request("compact", 0, 0), 0; }
 
 int probe(void) {
+    if (setting("waits", NULL)) sleep_ms(number("waits", 0));
     bool is_seeded = integer(request("read", SEEDED, 0)) == 1;
     puts("it serves");
     return is("seeded", "yes") && (!is_seeded || is("bug", "never-heals"));

@@ -21,7 +21,7 @@ static int report(enum Result result, const char *message) {
     } else if (result) {
         puts(message);
     }
-    return result != PASSED;
+    return result != PASSED && !(result == WRONG_ANSWER && is("careless", "exits-with-0"));
 }
 
 static int outage(const Json *answer) {

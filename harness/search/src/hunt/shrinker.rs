@@ -21,6 +21,8 @@ use crate::shrink::Shrinking;
 pub(super) const FILE: &str = "smallest.yaml";
 /// The number of nearby runs from which a failure's rate is computed.
 const NEARBY_RUNS: u32 = 200;
+/// With fewer failures, dozens of passing runs after a fix may still be chance.
+const FAILURES_TO_COMPARE: u32 = 3;
 /// Tries per candidate.
 const TRIES: u32 = 3;
 
@@ -83,6 +85,16 @@ pub(super) async fn examine(
         let (dir, scratch) = (shared.dir.join(&run), shared.dir.join(SCRATCH));
         let studied = study(shared.registry, &dir, &scratch, &budget, &shared.stop).await;
         nearby = studied.map(|nearby| nearby?.rates.first().map(|rate| (rate.failed, rate.runs)));
+        if let Ok(Some((failed, runs))) = nearby
+            && failed < FAILURES_TO_COMPARE
+            && runs < NEARBY_RUNS
+        {
+            observer.hunt_noted(&format!(
+                "{failed} of only {runs} nearby runs fail, which is too few to verify a fix; before you change the program, run \
+                 `squall replay {} --nearby {NEARBY_RUNS}`",
+                dir.display()
+            ));
+        }
     }
     let cost = cpu_time().saturating_sub(cpu).min(begun.elapsed() * parallel as u32);
     Examined { signature, smallest, nearby, cost }

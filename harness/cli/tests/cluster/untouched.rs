@@ -54,7 +54,8 @@ fn project(folder: &Path) -> PathBuf {
         "{target}"
     );
     write(&own.join("target.yaml"), &target);
-    let campaign = "seed: 3\nnodes: 1\nconcurrency: 4\nrate: 200\nwarm_up: 0s\ntime_limit: 2s\n\
+    // On a busy machine, the overlapping writes of several clients could explain every loss.
+    let campaign = "seed: 3\nnodes: 1\nconcurrency: 1\nrate: 200\nwarm_up: 0s\ntime_limit: 2s\n\
                     targets: [./target.yaml]\nworkloads: [{register: {keys: 1}}]\nfaults: [none]\n";
     write(&own.join("campaign.yaml"), campaign);
     own

@@ -24,27 +24,21 @@ pub(crate) enum Question {
 }
 
 /// Waits until every node serves. A program that ends meanwhile ends the wait, with what its log says.
-pub(crate) async fn wait(
-    deployment: &Arc<Deployment>,
-    mut ask: Duration,
-    limit: Duration,
-) -> Result<(), Error> {
+pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Duration) -> Result<(), Error> {
     let begun = Instant::now();
     let mut last = vec![String::from("it has not been probed yet"); deployment.nodes.len()];
     loop {
         if deployment.stop.is_stopped() {
             return Err(Error::Interrupted);
         }
-        let (granted, asked) = (patience(ask, begun), Instant::now());
-        let waiting = ask_all(deployment, granted, Question::Ready, &mut last).await;
+        let waiting = ask_all(deployment, patience(ask, begun), Question::Ready, &mut last).await;
         let Some(&node) = waiting.first() else {
             return Ok(());
         };
         failed_start::none_exited(deployment, waiting.iter().copied())?;
-        let longer = last_try(deployment, limit).filter(|it| *it > granted && asked.elapsed() >= granted);
         let limit = limit + lifecycle::start_period(deployment, &waiting);
         if begun.elapsed() > limit {
-            ask = longer.ok_or_else(|| failed_start::not_ready(deployment, node, limit, &last[node]))?;
+            return Err(failed_start::not_ready(deployment, node, limit, &last[node]));
         }
         tokio::time::sleep(ASK_EVERY).await;
     }
@@ -54,11 +48,6 @@ pub(crate) async fn wait(
 /// probe just before its reply.
 pub(crate) fn patience(least: Duration, asked_since: Instant) -> Duration {
     least.max(asked_since.elapsed() / 4)
-}
-
-/// The timeout of one more try after a wait's `limit`, if the last one was cut off. A user's probes may be slow by themselves.
-pub(crate) fn last_try(deployment: &Deployment, limit: Duration) -> Option<Duration> {
-    deployment.target.described().map(|_| limit / 2)
 }
 
 /// The pause between two rounds of probes of a cluster that has been recovering for `waited`, of at most `limit`.

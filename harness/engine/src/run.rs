@@ -665,10 +665,13 @@ impl<'a> ActiveRun<'a> {
     async fn final_phase(&self, workers: Vec<Worker>, recovered: bool) -> Result<Vec<Worker>, Error> {
         let stop = &self.deployment.stop;
         let generator = self.spec.workload.finish(&self.setting());
-        let settle = self.spec.workload.settle(&self.spec.consistency);
-        if recovered && generator.is_some() && !settle.is_zero() {
-            // After a long partition, TCP may stay silent for as long again.
-            let settle = settle + self.deployment.backoff()?;
+        let mut settle =
+            generator.as_ref().map_or(Duration::ZERO, |_| self.spec.workload.settle(&self.spec.consistency));
+        // After a long partition, TCP may stay silent for as long again. A user's final checks may read replicas too.
+        if !settle.is_zero() || [OWN, described::COMMANDS].contains(&self.spec.workload.name()) {
+            settle += self.deployment.backoff()?;
+        }
+        if recovered && !settle.is_zero() {
             self.deployment.set_awaited(Some(format!("replicas to converge ({settle:?})")));
             tokio::select! {
                 () = tokio::time::sleep(settle) => {}

@@ -323,6 +323,7 @@ impl ImageOf {
         HealthLimits {
             timeout: probes.iter().chain(&of_image).map(|probe| limit(probe).min(HEALTH_WAIT_MAX)).sum(),
             start_period: start_period.unwrap_or_default().min(HEALTH_WAIT_MAX),
+            has_command: false,
         }
     }
 

@@ -337,6 +337,8 @@ impl Described for Declared {
         let mut limits =
             part.image.as_ref().map(|image| image.health_limits(&part.definition.ready)).unwrap_or_default();
         let probes = part.definition.ready.iter().chain(&part.definition.healed);
+        limits.has_command =
+            probes.clone().any(|it| matches!(it, super::definition::ProbeOf::Command { .. }));
         limits.timeout = limits.timeout.max(probes.filter_map(super::probe::raised_limit).sum());
         limits
     }

@@ -29,6 +29,8 @@ pub struct HealthLimits {
     pub timeout: Duration,
     /// After each start, in addition to the campaign's limits.
     pub start_period: Duration,
+    /// Whether a probe is a command, which may be slow by itself.
+    pub has_command: bool,
 }
 
 /// What follows when a program has ended by itself.

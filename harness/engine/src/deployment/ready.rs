@@ -1,5 +1,6 @@
 //! Readiness: probes all nodes concurrently until they serve requests, one exits, or the time limit is reached.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -31,13 +32,19 @@ pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Dur
         if deployment.stop.is_stopped() {
             return Err(Error::Interrupted);
         }
-        let waiting = ask_all(deployment, patience(ask, begun), Question::Ready, &mut last).await;
+        let (granted, asked) = (patience(ask, begun), Instant::now());
+        let waiting = ask_all(deployment, granted, Question::Ready, &mut last).await;
         let Some(&node) = waiting.first() else {
             return Ok(());
         };
         failed_start::none_exited(deployment, waiting.iter().copied())?;
         let limit = limit + lifecycle::start_period(deployment, &waiting);
         if begun.elapsed() > limit {
+            if asked.elapsed() >= granted
+                && are_only_slow(deployment, &waiting, Question::Ready, granted..limit).await
+            {
+                return Ok(());
+            }
             return Err(failed_start::not_ready(deployment, node, limit, &last[node]));
         }
         tokio::time::sleep(ASK_EVERY).await;
@@ -48,6 +55,21 @@ pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Dur
 /// probe just before its reply.
 pub(crate) fn patience(least: Duration, asked_since: Instant) -> Duration {
     least.max(asked_since.elapsed() / 4)
+}
+
+/// Whether the command probes of the `waiting` nodes, which were cut off at the start of `timeouts`, pass within its end. They must
+/// then be cut off again: otherwise it was the system that was late.
+pub(crate) async fn are_only_slow(
+    deployment: &Arc<Deployment>,
+    waiting: &[usize],
+    question: Question,
+    timeouts: Range<Duration>,
+) -> bool {
+    let mut said = vec![String::new(); deployment.nodes.len()];
+    !timeouts.is_empty()
+        && waiting.iter().all(|node| lifecycle::health_limits(deployment, *node).has_command)
+        && ask_all(deployment, timeouts.end, question, &mut said).await.is_empty()
+        && ask_all(deployment, timeouts.start, question, &mut said).await == waiting
 }
 
 /// The pause between two rounds of probes of a cluster that has been recovering for `waited`, of at most `limit`.

@@ -27,6 +27,7 @@ const NEVER_SERVED: &str = "never-served";
 /// The same if the client may only have to connect again.
 const OLD_CONNECTIONS: &str = "old-connections";
 const COMMAND_LIMIT: Duration = Duration::from_secs(10);
+const SLOW_PROBE: &str = "a slow probe passed only after `recovery_limit`; raise its `limit`";
 const SILENT_CLIENT: &str = "the client sent nothing to any node after the probes had passed, so it or its library is stuck; it may \
     keep a dead connection";
 
@@ -271,7 +272,6 @@ impl ActiveRun<'_> {
         let mut last = vec![String::new(); deployment.nodes.len()];
         let (mut restarted, mut has_relapsed, mut is_late) = (false, false, false);
         let (mut was_cut_off, mut was_patient) = (false, self.spec.target.described().is_none());
-        let mut last_try = None;
         loop {
             let interrupted = deployment.stop.is_stopped();
             let tired = healed.elapsed() > SPOILT_LIMIT;
@@ -279,10 +279,10 @@ impl ActiveRun<'_> {
             // The restart of a node that hangs after a disk error must not wait for that.
             let may_wait = restarted || !(0..last.len()).any(|node| deployment.excuses.ever(node));
             let is_patient = was_cut_off && may_wait && !std::mem::replace(&mut was_patient, true);
-            let least = last_try.or(is_patient.then_some(COMMAND_LIMIT)).unwrap_or_default();
+            let least = if is_patient { COMMAND_LIMIT } else { Duration::ZERO };
             let (ask, asked) = (ready::patience(self.spec.op_timeout.max(least), begun), Instant::now());
-            let mut waiting =
-                ready::ask_all(deployment, ask, ready::Question::Healed { tired }, &mut last).await;
+            let question = ready::Question::Healed { tired };
+            let mut waiting = ready::ask_all(deployment, ask, question, &mut last).await;
             let (probed, seconds) = (Instant::now(), healed.elapsed().as_secs_f64());
             was_cut_off = probed - asked >= ask;
             if waiting.is_empty() && must_stay_up {
@@ -292,8 +292,8 @@ impl ActiveRun<'_> {
                 has_relapsed |= !waiting.is_empty();
             }
             if waiting.is_empty() {
-                if is_late && (is_patient || last_try.is_some()) {
-                    self.note("warning", "a slow probe passed only after `recovery_limit`".to_owned());
+                if is_late && is_patient {
+                    self.note("warning", SLOW_PROBE.to_owned());
                 } else if is_late {
                     let first = self.first_start.as_secs_f64();
                     let text = format!(
@@ -333,11 +333,10 @@ impl ActiveRun<'_> {
                 > self.spec.recovery_limit + crate::deployment::lifecycle::start_period(deployment, &waiting);
             // A restart cannot be expected to be quicker than the first start.
             if is_late && (was_patient || !was_cut_off) && begun.elapsed() > self.first_start.mul_f64(1.25) {
-                if was_cut_off && last_try.is_none() {
-                    last_try = ready::last_try(deployment, self.spec.recovery_limit).filter(|it| *it > ask);
-                    if last_try.is_some() {
-                        continue;
-                    }
+                let timeouts = ask..self.spec.recovery_limit;
+                if was_cut_off && ready::are_only_slow(deployment, &waiting, question, timeouts).await {
+                    self.note("warning", SLOW_PROBE.to_owned());
+                    return Some(Instant::now());
                 }
                 self.note_unready(&waiting, &last, has_relapsed, seconds);
                 return None;

@@ -115,8 +115,14 @@ impl<'a> Crashes<'a> {
 
     /// There is no network, so an error such as `EOFError` is no outage.
     fn hidden(&self, execution: &Execution) -> Option<(Hidden, String)> {
-        let (weight, message) = hidden::worst(&Rules::of(self.executor.test), execution, false)?;
-        Some((if weight == Hidden::Outage { Hidden::Death } else { weight }, message))
+        let (weight, message) = hidden::worst(&Rules::of(self.executor.test), execution, &[])?;
+        let weight = match weight {
+            Hidden::Outage => Hidden::Death,
+            // Nothing is worth trying again on files that no longer change.
+            Hidden::Caught => Hidden::Failure,
+            other => other,
+        };
+        Some((weight, message))
     }
 
     fn unusual_death(&self) -> Option<String> {

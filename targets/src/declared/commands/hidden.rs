@@ -22,6 +22,8 @@ pub(super) enum Hidden {
     Outage,
     /// The error may have been handled.
     Error,
+    /// A script has caught it outside any function, and so has probably not gone on.
+    Caught,
     /// A script has printed a failed assertion or a wrong answer. It may have tried again, or not.
     Failure,
     /// Another error has ended a thread or a process.
@@ -32,7 +34,7 @@ impl Hidden {
     /// What has happened, if it leaves the run without a verdict.
     pub fn doubt(self) -> Option<&'static str> {
         match self {
-            Hidden::Outage | Hidden::Error => None,
+            Hidden::Outage | Hidden::Error | Hidden::Caught => None,
             Hidden::Failure => Some("it had printed a failure"),
             Hidden::Death => Some("a thread or a process of it had died"),
         }
@@ -60,52 +62,64 @@ fn begins_in(report: &str, script: &str) -> bool {
     file.and_then(|it| it.rsplit('/').next()) == Some(script)
 }
 
-/// The worst error in the output of a command that has passed, with its message. The runner of a suite judges its own assertions.
-pub(super) fn worst(rules: &Rules, execution: &Execution, is_suite: bool) -> Option<(Hidden, String)> {
+/// The worst error in the output of a command that has passed with these named `cases`, and its message.
+pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Option<(Hidden, String)> {
     let output = &*execution.whole;
-    let weigh = |(message, is_outage, is_fatal): (String, bool, bool)| {
-        let case = Case::failed("", vec![message.clone()]);
-        let weight = match (rules.cause(&case.messages, None), Sign::of(&case)) {
+    // A runner prints the names of its cases, and the assertions of attempts that it repeats.
+    let matches_a_name = cases.iter().any(|it| rules.names_wrong_answer(&it.name));
+    let is_unjudged = |message: &str| {
+        reports_assertion(message) && (cases.is_empty() || !message.contains("AssertionError"))
+    };
+    let weigh = |message: &str, is_outage: bool, is_fatal: bool| {
+        let case = Case::failed("", vec![message.to_owned()]);
+        match (rules.cause(&case.messages, None), Sign::of(&case)) {
             (Some(Cause::Outage), _) => None,
             (Some(Cause::WrongAnswer), _) | (_, Sign::Assertion | Sign::Mixed) if is_fatal => {
                 Some(Hidden::Death)
             }
-            (Some(Cause::WrongAnswer), _) if !is_suite => Some(Hidden::Failure),
-            (_, Sign::Assertion | Sign::Mixed) if !is_suite && reports_assertion(&message) => {
-                Some(Hidden::Failure)
-            }
+            (Some(Cause::WrongAnswer), _) if !matches_a_name => Some(Hidden::Failure),
+            (_, Sign::Assertion | Sign::Mixed) if is_unjudged(message) => Some(Hidden::Failure),
             _ if is_outage => is_fatal.then_some(Hidden::Outage),
             _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
-        };
-        Some((weight?, message))
+        }
     };
-    let traces = logged_errors(output).into_iter().map(
-        |LoggedError { error: Uncaught { message, is_outage }, ended, span }| {
-            // A script that exits with 0 has caught its own exception.
-            let is_caught = ended == Victim::Process
-                && execution.script.as_ref().is_some_and(|it| begins_in(&output[span], it));
-            let is_fatal = ended != Victim::Nothing && !is_caught || reports_signal(&message);
-            (message, is_outage, is_fatal)
-        },
-    );
-    // Indented lines are source code, and a shell marks the commands that it traces with a plus.
-    let failures = output
-        .lines()
-        .filter(|line| !is_suite && !line.starts_with('+'))
-        .filter(|line| {
-            rules.names_wrong_answer(line) || !line.starts_with([' ', '\t']) && reports_assertion(line)
-        })
-        .map(|it| (first_words(it), false, false));
-    let absent = output
-        .lines()
-        .filter(|line| reports_absence(line))
-        .map(|it| (first_words(it).to_string(), false, false));
+    let (reports, mut end) = (logged_errors(output), 0);
+    let traces =
+        reports.iter().filter_map(|LoggedError { error: Uncaught { message, is_outage }, ended, span }| {
+            let weight =
+                match weigh(message, *is_outage, *ended != Victim::Nothing || reports_signal(message))? {
+                    // A script that exits with 0 has caught its own exception.
+                    Hidden::Death
+                        if *ended == Victim::Process
+                            && execution
+                                .script
+                                .as_ref()
+                                .is_some_and(|it| begins_in(&output[span.clone()], it)) =>
+                    {
+                        weigh(message, *is_outage, false).max(Some(Hidden::Caught))?
+                    }
+                    weight => weight,
+                };
+            Some((weight, message.clone()))
+        });
+    // A report quotes source code, and a shell marks the commands that it traces with a plus.
+    let failures = output.split_inclusive('\n').filter_map(|line| {
+        let start = end;
+        end += line.len();
+        let line = line.trim_end();
+        let is_in_report = || reports.iter().any(|it| it.span.contains(&start));
+        let is_failure =
+            rules.names_wrong_answer(line) && !matches_a_name || reports_assertion(line) && !is_in_report();
+        (is_failure && !line.starts_with('+')).then(|| (first_words(line.trim_start()), false))
+    });
+    let absent = output.lines().filter(|line| reports_absence(line)).map(|it| (first_words(it), false));
     // So ends a program in Rust whose `main` returns an error.
     let last = output.trim_end().lines().next_back().filter(|line| line.starts_with("Error: ")).map(|it| {
         let is_outage = Sign::of(&Case::failed("", vec![it.to_owned()])) == Sign::Outage;
-        (first_words(it).to_string(), is_outage, false)
+        (first_words(it), is_outage)
     });
-    traces.chain(failures).chain(absent).chain(last).filter_map(weigh).max()
+    let lines = failures.chain(absent).chain(last);
+    traces.chain(lines.filter_map(|(line, is_outage)| Some((weigh(&line, is_outage, false)?, line)))).max()
 }
 
 /// Whether a line has the words with which a runtime reports a failed assertion.

@@ -90,7 +90,7 @@ impl Reader {
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
         }
         if execution.ended == Ended::Passed {
-            execution.hidden = super::hidden::worst(&self.rules, execution, is_suite);
+            execution.hidden = super::hidden::worst(&self.rules, execution, &cases);
             self.notice_skips(name, execution, &cases);
             let state = if execution.ended == Ended::Passed { State::Passed } else { State::Skipped };
             cases.extend((!is_suite).then(|| Case::new(name, state)));

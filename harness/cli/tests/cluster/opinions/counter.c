@@ -68,6 +68,7 @@ int main(int count, char **words) {
     long total = read(file, ids, sizeof ids) / (long)sizeof(long);
     setsockopt(door, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (bind(door, (void *)&any, sizeof any) || listen(door, 128)) return 1;
+    if (HAS("serves-late") && is_restarted) sleep(90);
     for (;;) {
         FILE *link = fdopen(accept(door, NULL, NULL), "r");
         char verb[8];

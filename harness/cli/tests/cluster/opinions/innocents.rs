@@ -27,7 +27,18 @@ pub fn a_replica_may_wait_for_tcp(provider: &str) {
     project.write("replica.py", include_str!("replica.py"));
     project.write("target.yaml", &target.to_string());
     project.write("campaign.yaml", &campaign.to_string());
-    project.squall(0, &format!("run campaign.yaml --provider {provider} --seed 1"));
+    let run = format!("run campaign.yaml --provider {provider} --seed 1");
+    project.squall(0, &run);
+    let (mut target, mut campaign) = (target, campaign);
+    target["test"] = json!({
+        "workload": "/usr/bin/python3 -S replica.py add",
+        "finally": "sleep 2; /usr/bin/python3 -S replica.py audit",
+    });
+    target.as_object_mut().expect("a map").retain(|key, _| ["name", "roles", "test"].contains(&&**key));
+    campaign["workloads"] = json!(["commands"]);
+    project.write("target.yaml", &target.to_string());
+    project.write("campaign.yaml", &campaign.to_string());
+    project.squall(0, &run);
 }
 
 pub fn a_check_that_cannot_be_loaded_is_no_violation() {
@@ -39,8 +50,15 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
         (
             "finally",
             "import socket; socket.create_connection(('db', 7000)).send(b'get 0\\n'); lost",
+            2,
+            "error of its own",
+        ),
+        ("finally", "import os; os.environ['URL']", 2, "error of its own"),
+        (
+            "finally",
+            "import socket; socket.create_connection(('db', 7000)).send(b'get 0\\n'); {}[7]",
             1,
-            "NameError",
+            "KeyError",
         ),
     ] {
         let mut test = json!({"workload": REQUEST, "pause": "50ms"});
@@ -50,6 +68,11 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
         let done = project.squall(code, "run campaign.yaml --provider simulated --seed 1");
         assert!(done.stderr.contains(says), "{}", done.stderr);
     }
+    // Exit codes decide, so squall does not watch the traffic.
+    let test = json!({"workload": REQUEST, "finally": "/usr/bin/python3 -S check.py", "violations": [3]});
+    let project = Project::with("", json!({ "test": test }));
+    project.write("check.py", "def audit(:");
+    project.squall(255, "run campaign.yaml --provider simulated --seed 1");
 }
 
 pub fn a_client_that_never_connects_again_leaves_no_verdict() {

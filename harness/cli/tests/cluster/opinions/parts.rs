@@ -178,4 +178,9 @@ pub fn a_slow_probe_gets_its_limit() {
             .write("campaign.yaml", &super::CAMPAIGN.replace("recovery_limit: 10s", "recovery_limit: 60s"));
         project.squall(code, "run campaign.yaml --provider simulated");
     }
+    // The probe is quick once the system serves.
+    let probe = json!({"command": ["{dir}/counter", "127.0.0.1", "get 0"]});
+    let project = Project::with("serves-late", json!({"roles": {"db": {"healed": probe}}}));
+    project.write("campaign.yaml", &super::CAMPAIGN.replace("recovery_limit: 10s", "recovery_limit: 60s"));
+    project.squall(1, "run campaign.yaml --provider simulated");
 }

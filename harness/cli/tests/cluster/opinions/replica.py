@@ -38,21 +38,33 @@ def serve():
 
 
 def ask(role, line):
-    with squall.nodes(role)[0].socket() as link:
+    with socket.create_connection((role, PORT)) as link:
         link.sendall(line.encode() + b"\n")
-        return [int(it) for it in link.makefile()]
+        return [it.split() for it in link.makefile()]
 
 
 def add(node, op):
-    ask("primary", str(op.value))
+    ask("primary", f"{op.key} {op.value}")
+
+
+def read(node, op):
+    return [int(value) for key, value in ask("replica", "read") if key == str(op.key)]
 
 
 if sys.argv[1] == "client":
     import squall
 
     squall.handle("set.add")(add)
-    squall.handle("set.read")(lambda node, op: ask("replica", "read"))
+    squall.handle("set.read")(read)
     squall.main()
+elif sys.argv[1] == "add":
+    with open("/tmp/added", "a") as added:
+        ask("primary", "1")
+        print(1, file=added)
+    ask("replica", "read")
+elif sys.argv[1] == "audit":
+    with open("/tmp/added") as added:
+        assert len(ask("replica", "read")) >= len(added.readlines())
 else:
     if sys.argv[1] != "primary":
         threading.Thread(target=follow, args=sys.argv[1:]).start()

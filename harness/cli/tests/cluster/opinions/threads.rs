@@ -67,6 +67,13 @@ pub fn a_printed_failure_leaves_no_verdict() {
         ("print('FAIL: order 7')", 2, "printed a failure: FAIL: order 7"),
         ("print('Assertion failed: order 7')", 2, "printed a failure: Assertion failed"),
         ("print([AssertionError('order 7')])", 2, "printed a failure: [AssertionError"),
+        ("print('  FAILED: AssertionError(7)')", 2, "printed a failure: FAILED"),
+        (
+            "print('TAP version 13\\nok 1 - orders\\n1..1\\nFAIL: order 7')",
+            2,
+            "printed a failure: FAIL: order 7",
+        ),
+        ("print('TAP version 13\\nok 1 - FAIL is refused\\n1..1')", 0, "not violated"),
         ("assert 0, 'order 7'", 2, "printed a failure: AssertionError"),
         ("assert 0, 'not yet'", 0, "not violated"),
         ("int('x')", 0, "exited with 0 after an error (ValueError"),

@@ -47,7 +47,7 @@ elif CHECKS == "gives-up":
             raise ConnectionError("the connection is closed")
         try:
             total = ask(node, b"add", op.value)
-        except OSError as error:
+        except (OSError, squall.Fail, squall.Info) as error:
             errors.append(error)
             raise
         squall.always("the total grows", total > 0)

@@ -130,7 +130,7 @@ pub(super) fn shown_by(message: &str, by_class: Option<bool>) -> Sign {
         || has_word(&["expected"]) && has_word(&["got", "but", "actual", "received"]);
     let sounds_like_one = has(ASSERTIONS) || text.starts_with("assert ") || compares;
     let is_assertion = by_class.unwrap_or(sounds_like_one) && !has(ABOUT_ERRORS) && !has_got_outage(&text);
-    let is_http = has("status|response|http");
+    let is_http = has("status|response|http|url returned error");
     let is_outage = has(NO_CONNECTION) || has(NO_ANSWER) || has_word(&ERROR_CODES);
     let is_gateway = has_word(&GATEWAY_STATUSES);
     let may_be_status =

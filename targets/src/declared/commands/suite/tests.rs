@@ -53,6 +53,7 @@ fn only_a_failure_with_one_kind_of_sign_has_a_cause() {
         )
     };
     let outages = [
+        "curl: (22) The requested URL returned error: 503",
         "curl: (7) Failed to connect to db port 80",
         "psql: error: connection to server failed: Connection refused\n\tIs the server running?",
         "Error: connect ECONNREFUSED\n    at connect (node:net:1:2) {\n  errno: -111\n}\n\nNode.js v20.1.0",

@@ -176,6 +176,11 @@ def add_a_hanging_check(dice: Dice, project: Project) -> None:
     project.top["test"]["finally"]["audit"] = "sleep infinity"
 
 
+def forget_the_limit(dice: Dice, project: Project) -> None:
+    for role in each_role(project, "healed"):
+        del role["healed"]["limit"]
+
+
 def add_an_unloadable_check(dice: Dice, project: Project) -> None:
     command = dice.pick("missing", "{dir}/missing.py -mmissing")
     key = dice.pick("unloadable", "finally eventually")

@@ -138,7 +138,7 @@ def seed_database(dice: Dice, project: Project, role: Map) -> None:
             "after": {"port": "client"},
             "command": seed,
         }
-    # It may wait for replicas, within the default `recovery_limit`.
+    # It may wait for replicas.
     is_slow = (
         dice["trial"] == "run"
         and dice["provider"] == "simulated"
@@ -146,6 +146,8 @@ def seed_database(dice: Dice, project: Project, role: Map) -> None:
     )
     probe = project.store("probe", server=SELF, seeded="yes", waits=is_slow and 15000)
     role["healed"] = {"command": probe, "contains": "serves"}
+    if is_slow:
+        role["healed"]["limit"] = "20s"
 
 
 def add_applications(dice: Dice, project: Project) -> None:

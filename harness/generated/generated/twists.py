@@ -525,6 +525,12 @@ TWISTS: dict[str, Twist] = {
         is_innocent=True,
         weight=1,
     ),
+    "probe-exceeds-its-limit": Twist(
+        {"seeded": "yes", "slow-probe": "yes", "form": "roles plain"},
+        change=changes.forget_the_limit,
+        is_innocent=True,
+        weight=1,
+    ),
     "stray-command": Twist(
         {"way": "templates", "form": "roles plain", "consumer": "none"},
         change=changes.add_a_stray_check,

@@ -41,7 +41,7 @@ const NIGHTLY: [(&str, &str, &str); 78] = [
     ),
     ("failures_behind_exit_code_0", "1-4", "twist=failure-exits-with-0 members=none apps=0"),
     ("checks_that_cannot_be_loaded", "1-2", "twist=check-cannot-be-loaded members=none apps=0"),
-    ("slow_probes", "1-2", "twist=loses trial=run seeded=yes slow-probe=yes members=none"),
+    ("slow_probes", "1-2", "twist=probe-exceeds-its-limit trial=run members=none secret=no"),
     ("power_loss_after_a_stop", "1-2", "twist=no-flush-after-a-stop trial=hunt shrinks=no"),
     ("panics_of_children", "1-2", "twist=child-panics trial=hunt members=none apps=0 shrinks=no"),
     (

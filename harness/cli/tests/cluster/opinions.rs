@@ -120,6 +120,10 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_notice_the_age_of_lost_writes", notices::the_age_of_lost_writes_is_tested_or_named),
         clusters("hunts_notice_a_full_store", notices::a_full_store_loses_no_finding),
         clusters("a_replica_may_wait_for_tcp_on_local", || innocents::a_replica_may_wait_for_tcp("local")),
+        Test::new(
+            "hunts_notice_a_rare_error_of_a_check",
+            innocents::a_hunt_passes_no_check_that_sometimes_has_an_error,
+        ),
         clusters("hunts_harm_on_local", harms_work_on_local),
         clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
         clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),

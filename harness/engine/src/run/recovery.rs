@@ -27,7 +27,8 @@ const NEVER_SERVED: &str = "never-served";
 /// The same if the client may only have to connect again.
 const OLD_CONNECTIONS: &str = "old-connections";
 const COMMAND_LIMIT: Duration = Duration::from_secs(10);
-const SLOW_PROBE: &str = "a slow probe passed only after `recovery_limit`; raise its `limit`";
+const SLOW_PROBE: &str = "the probes pass only with more time than they may take; if they are slow by themselves, and not the \
+    system, raise their `limit`";
 const SILENT_CLIENT: &str = "the client sent nothing to any node after the probes had passed, so it or its library is stuck; it may \
     keep a dead connection";
 
@@ -293,7 +294,7 @@ impl ActiveRun<'_> {
             }
             if waiting.is_empty() {
                 if is_late && is_patient {
-                    self.note("warning", SLOW_PROBE.to_owned());
+                    self.note("warning", "a slow probe passed only after `recovery_limit`".to_owned());
                 } else if is_late {
                     let first = self.first_start.as_secs_f64();
                     let text = format!(
@@ -335,8 +336,8 @@ impl ActiveRun<'_> {
             if is_late && (was_patient || !was_cut_off) && begun.elapsed() > self.first_start.mul_f64(1.25) {
                 let timeouts = ask..self.spec.recovery_limit;
                 if was_cut_off && ready::are_only_slow(deployment, &waiting, question, timeouts).await {
-                    self.note("warning", SLOW_PROBE.to_owned());
-                    return Some(Instant::now());
+                    self.note_undecided(Some("slow-probe"), SLOW_PROBE.to_owned());
+                    return None;
                 }
                 self.note_unready(&waiting, &last, has_relapsed, seconds);
                 return None;

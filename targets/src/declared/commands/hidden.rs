@@ -66,7 +66,8 @@ fn begins_in(report: &str, script: &str) -> bool {
 pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Option<(Hidden, String)> {
     let output = &*execution.whole;
     // A runner prints the names of its cases, and the assertions of attempts that it repeats.
-    let matches_a_name = cases.iter().any(|it| rules.names_wrong_answer(&it.name));
+    let names = cases.iter().flat_map(|it| it.name.split(['.', ':', '/']));
+    let matching_names = Vec::from_iter(names.filter(|it| rules.names_wrong_answer(it)));
     let is_unjudged = |message: &str| {
         reports_assertion(message) && (cases.is_empty() || !message.contains("AssertionError"))
     };
@@ -77,7 +78,9 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
             (Some(Cause::WrongAnswer), _) | (_, Sign::Assertion | Sign::Mixed) if is_fatal => {
                 Some(Hidden::Death)
             }
-            (Some(Cause::WrongAnswer), _) if !matches_a_name => Some(Hidden::Failure),
+            (Some(Cause::WrongAnswer), _) if matching_names.is_empty() && !counts_nothing(message) => {
+                Some(Hidden::Failure)
+            }
             (_, Sign::Assertion | Sign::Mixed) if is_unjudged(message) => Some(Hidden::Failure),
             _ if is_outage => is_fatal.then_some(Hidden::Outage),
             _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
@@ -108,8 +111,8 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
         end += line.len();
         let line = line.trim_end();
         let is_in_report = || reports.iter().any(|it| it.span.contains(&start));
-        let is_failure =
-            rules.names_wrong_answer(line) && !matches_a_name || reports_assertion(line) && !is_in_report();
+        let is_failure = rules.names_wrong_answer(line) && !matching_names.iter().any(|it| line.contains(it))
+            || reports_assertion(line) && !is_in_report();
         (is_failure && !line.starts_with('+')).then(|| (first_words(line.trim_start()), false))
     });
     let absent = output.lines().filter(|line| reports_absence(line)).map(|it| (first_words(it), false));
@@ -122,6 +125,11 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
     traces.chain(lines.filter_map(|(line, is_outage)| Some((weigh(&line, is_outage, false)?, line)))).max()
 }
 
+/// Whether a line may be a summary such as `orders lost: 0`.
+fn counts_nothing(line: &str) -> bool {
+    line.split(|c: char| !c.is_alphanumeric()).any(|word| word == "0")
+}
+
 /// Whether a line has the words with which a runtime reports a failed assertion.
 fn reports_assertion(line: &str) -> bool {
     ["AssertionError", "Assertion failed", "assertion failed", "Assertion `"]
@@ -132,12 +140,10 @@ fn reports_assertion(line: &str) -> bool {
 /// Whether a line says that a program did not run, or was killed. A script may expect that.
 fn reports_absence(line: &str) -> bool {
     line == "Killed"
-        || line.ends_with(": command not found")
+        || super::loading::lacks_program(line)
         || line.contains(": can't open file '")
         || line.contains("sh: ")
-            && [": not found", ": Permission denied", ": No such file or directory"]
-                .iter()
-                .any(|it| line.ends_with(it))
+            && [": Permission denied", ": No such file or directory"].iter().any(|it| line.ends_with(it))
 }
 
 /// The worst error that was told of each command.

@@ -252,10 +252,14 @@ impl Judge {
                 // The system may also have started unusable, so no hunt may pass over this.
                 self.expect(UNCLEAR, name, &why);
             }
-            Ended::Failed(_) if super::loading::has_own_exception(execution) => {
-                self.expect(kind, name, &format!("it has an error of its own: {}", execution.summary()));
-            }
-            Ended::Failed(_) => self.violated(kind, name, execution, when),
+            Ended::Failed(_) => match super::loading::own_error(execution) {
+                Some(error) => {
+                    self.expect(kind, name, &execution.how);
+                    // The error may be in the code that reports a finding, so no hunt may pass over this.
+                    self.expect(UNCLEAR, name, &format!("it seems to have an error of its own: {error}"));
+                }
+                None => self.violated(kind, name, execution, when),
+            },
             Ended::TimedOut if execution.cause() == Some(Cause::WrongAnswer) && kind != EVENTUALLY => {
                 self.violated(kind, name, execution, when);
             }

@@ -1,12 +1,14 @@
 //! Tells a command with an error of its own from one that has found something. Interpreters give both the same exit code.
 
 use squall_cluster::Exit;
+use squall_facts::details::Uncaught;
 
 use super::execute::{Ended, Execution};
-use super::suite::{Cause, uncaught};
+use super::outcome::first_words;
+use super::suite::{Case, Cause, uncaught};
 
 /// How runtimes say that a script, a module or a class is missing.
-const MISSING: [&str; 8] = [
+const MISSING: [&str; 10] = [
     ": can't open file '",
     ": No module named ",
     "Error: Cannot find module '",
@@ -15,12 +17,22 @@ const MISSING: [&str; 8] = [
     "Could not find or load main class",
     "Unable to access jarfile",
     "sh: 0: cannot open ",
+    ": cd: can't cd to ",
+    "*** No rule to make target ",
 ];
 /// How they say that source code is malformed.
-const MALFORMED: [&str; 5] =
-    ["SyntaxError: ", "IndentationError: ", ": Syntax error: ", ": syntax error near ", " [build failed]"];
+const MALFORMED: [&str; 6] = [
+    "SyntaxError: ",
+    "IndentationError: ",
+    ": Syntax error: ",
+    ": syntax error near ",
+    ": unexpected operator",
+    " [build failed]",
+];
 /// The classes of exceptions that no answer of the system causes.
 const OF_SOURCE: [&str; 3] = ["ImportError: ", "NameError: ", "ReferenceError: "];
+/// Those of a missing variable or file, if no request has preceded them.
+const OF_SETTINGS: [&str; 2] = ["KeyError: ", "FileNotFoundError: "];
 
 fn has_traffic(execution: &Execution) -> Option<bool> {
     execution.timeline.as_ref().map(|it| it.exposure(None).has_traffic)
@@ -41,12 +53,28 @@ pub(super) fn error(execution: &Execution) -> Option<&str> {
         .rfind(|line| MISSING.iter().chain(&MALFORMED).any(|it| line.contains(it)) && !is_of_data(line))
 }
 
-/// Whether an exception has ended a command that says nothing about the system: it is about the source, or came before any request.
-pub(super) fn has_own_exception(execution: &Execution) -> bool {
-    let Ended::Failed(Exit::Code(code)) = execution.ended else { return false };
-    execution.cause() != Some(Cause::WrongAnswer)
-        && uncaught(&execution.whole, code).is_some_and(|it| {
-            has_traffic(execution) == Some(false)
-                || OF_SOURCE.iter().any(|class| it.message.starts_with(class))
-        })
+/// The error of a command that says nothing about the system: it is about the source, a missing program, or a missing setting.
+pub(super) fn own_error(execution: &Execution) -> Option<String> {
+    let Ended::Failed(Exit::Code(code)) = execution.ended else { return None };
+    let is_among = |classes: &[&str], message: &str| classes.iter().any(|class| message.starts_with(class));
+    if execution.has_failed_cases {
+        let of_source = |case: &&Case| {
+            let mut lines = case.messages.iter().flat_map(|it| it.lines());
+            lines.find(|line| is_among(&OF_SOURCE, line.trim_start())).map(first_words)
+        };
+        return execution.failures().iter().map(of_source).collect::<Option<Vec<_>>>()?.pop();
+    }
+    let is_unjudged = execution.cause() != Some(Cause::WrongAnswer);
+    let is_before_requests = is_unjudged && has_traffic(execution) == Some(false);
+    match uncaught(&execution.whole, code) {
+        Some(Uncaught { message, .. }) => (is_among(&OF_SOURCE, &message)
+            || is_before_requests && is_among(&OF_SETTINGS, &message))
+        .then_some(message),
+        None => execution.whole.lines().find(|it| is_unjudged && lacks_program(it)).map(first_words),
+    }
+}
+
+/// Whether a shell says that it cannot find a program.
+pub(super) fn lacks_program(line: &str) -> bool {
+    line.ends_with(": command not found") || line.contains("sh: ") && line.ends_with(": not found")
 }

@@ -45,6 +45,14 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
     for (key, script, code, says) in [
         ("finally", "import no_such_module", 255, "No module named"),
         ("eventually", "import no_such_module", 255, "No module named"),
+        ("finally", "raise Exception('ids repeat')", 1, "ids repeat"),
+        ("finally", "import os; os.system('echo | jqq'); raise SystemExit(1)", 2, "jqq: not found"),
+        (
+            "finally",
+            "import unittest\nclass Audit(unittest.TestCase):\n    def test(self): lost\nunittest.main()",
+            2,
+            "error of its own: NameError",
+        ),
         ("finally", "def audit(:", 255, "SyntaxError"),
         ("finally", "raise SystemExit('2 files differ')", 1, "2 files differ"),
         (
@@ -73,6 +81,15 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
     let project = Project::with("", json!({ "test": test }));
     project.write("check.py", "def audit(:");
     project.squall(255, "run campaign.yaml --provider simulated --seed 1");
+}
+
+pub fn a_hunt_passes_no_check_that_sometimes_has_an_error() {
+    let test = json!({"workload": REQUEST, "pause": "50ms", "eventually": format!("{REQUEST}; /usr/bin/python3 -S check.py")});
+    let project = Project::with("", json!({ "test": test }));
+    let script = "import os\nif not os.path.exists('/tmp/die'):\n    open('/tmp/die', 'wb').write(os.urandom(1))\n\
+                  if open('/tmp/die', 'rb').read()[0] % 4 == 0:\n    sys.exit(1)\n";
+    project.write("check.py", script);
+    project.shows(&project.hunt(2, "--seed 1 --seeds 12 --no-harms --keep-going"), "NameError");
 }
 
 pub fn a_client_that_never_connects_again_leaves_no_verdict() {

@@ -165,8 +165,8 @@ pub fn a_slow_probe_gets_its_limit() {
     }
     let sleep = |seconds: u32| json!({"command": format!("sleep {seconds}")});
     for (key, probes, code) in [
-        ("healed", vec![sleep(15)], 0),
-        ("healed", vec![sleep(9); 3], 0),
+        ("healed", vec![sleep(15)], 2),
+        ("healed", vec![sleep(9); 3], 2),
         ("ready", vec![sleep(9)], 0),
         ("healed", vec![sleep(1000)], 1),
     ] {

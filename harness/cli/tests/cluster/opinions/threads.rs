@@ -75,6 +75,8 @@ pub fn a_printed_failure_leaves_no_verdict() {
         ),
         ("print('TAP version 13\\nok 1 - FAIL is refused\\n1..1')", 0, "not violated"),
         ("assert 0, 'order 7'", 2, "printed a failure: AssertionError"),
+        ("print('TAP version 13\\nok 1 - no FAIL\\n1..1\\nFAIL: 7')", 0, "after an error (FAIL: 7)"),
+        ("print('FAIL: 0 of 7')", 0, "after an error (FAIL: 0 of 7)"),
         ("assert 0, 'not yet'", 0, "not violated"),
         ("int('x')", 0, "exited with 0 after an error (ValueError"),
     ] {

@@ -36,8 +36,8 @@ const GATE: [(&str, &str, &str); 7] = [
 const NIGHTLY: [(&str, &str, &str); 78] = [
     (
         "lost_replies_of_rare_requests",
-        "1-4",
-        "twist=repeats trial=hunt way=commands form=roles,compose members=none shrinks=no",
+        "170030",
+        "twist=repeats trial=hunt form=compose seed=28 way=commands report=plain apps=1 tester=yes members=none",
     ),
     ("failures_behind_exit_code_0", "1-4", "twist=failure-exits-with-0 members=none apps=0"),
     ("checks_that_cannot_be_loaded", "1-2", "twist=check-cannot-be-loaded members=none apps=0"),

@@ -19,9 +19,10 @@ EXPECTED = {
 
 def serve(peer):
     while request := peer.recv(65536):
-        if request == b"?":
+        # On a busy machine, one read can return several requests.
+        if request.endswith(b"?"):
             peer.send(b"!")
-        elif request == b"q":
+        elif request.endswith(b"q"):
             peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
 
 

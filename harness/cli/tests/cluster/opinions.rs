@@ -61,6 +61,7 @@ pub fn tests() -> Vec<Test> {
             notices::a_role_that_never_lost_power_is_named,
         ),
         Test::new("hunts_notice_a_crash_of_any_earlier_hunt", notices::no_later_hunt_forgets_a_crash),
+        Test::new("hunts_finish_a_run_that_has_failed", notices::the_time_limit_drops_no_failure),
         Test::new("hunts_notice_a_rare_stall", notices::a_rare_stall_is_not_green),
         Test::new("hunts_notice_a_rare_unsupported_call", notices::a_rare_unsupported_call_is_not_green),
         Test::new("hunts_notice_a_finding_that_was_not_retried", an_unretried_finding_stays_open),

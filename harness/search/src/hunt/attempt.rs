@@ -23,7 +23,7 @@ use super::causes::{Causes, FaultKinds, assign};
 use super::extras::Extras;
 use super::groups::{Example, Groups};
 use super::guide::Pick;
-use super::mishaps;
+use super::mishaps::{self, Mishaps};
 use super::observed::{Observed, observe};
 use super::shared::{Peers, Work};
 use crate::experiment::{Ended, Failure, FailureId, HUNG, Lab, Pace, Place, Runner, Slots};
@@ -167,8 +167,7 @@ impl Shared<'_> {
         let folder = self.dir.join(pick.folder());
         let seed = pick.recipe.id;
         // The search raises `halt` when the run hangs, because it knows how long the others take.
-        let Ended { result: mut run, seen: mut observed, has_hung, took, cpu, reasons } = match deterministic
-        {
+        let mut ended = match deterministic {
             true => self.on_started_cluster(&pick, &halt, number).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
@@ -178,11 +177,20 @@ impl Shared<'_> {
         };
 
         self.active.borrow_mut().remove(&number);
+        let mut cut_short = halt.is_stopped()
+            && ended.result.hash.is_none()
+            && (deterministic || ended.result.outcome != RunOutcome::Fail);
+        // The end of the search must not drop what a simulation has already shown, and only a whole one can be confirmed.
+        let is_wanted = !self.stop.is_stopped() && !self.decisive.get();
+        if cut_short && deterministic && is_wanted && !ended.has_hung && self.news(&ended.seen).is_some() {
+            let until = (&self.stop, Pace(None).limit(&pick.plan, deterministic));
+            ended = self.discarded(&pick, None, until, self.guided).await?;
+            cut_short = ended.result.hash.is_none() && (ended.has_hung || self.stop.is_stopped());
+        }
+        let Ended { result: mut run, seen: mut observed, has_hung, took, cpu, reasons } = ended;
         self.for_causes.iter().chain([&self.for_warnings]).for_each(|it| it.earn(cpu));
         observed.mishaps.add_reasons(&reasons);
 
-        let cut_short =
-            halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
         let attempt = if !cut_short {
             if observed.sometimes.is_only_doubt {
                 run.outcome = RunOutcome::Pass;
@@ -218,7 +226,9 @@ impl Shared<'_> {
             counts.then_some(attempt)
         } else if has_hung {
             (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
-            let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
+            let mishaps = self.news(&observed).map(|what| Mishaps::of_hung_failure(&run, what));
+            let observed = Observed { mishaps: mishaps.unwrap_or_default(), ..Observed::default() };
+            let (kept, (naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
             Some(Attempt {
                 pick,
                 run,
@@ -242,6 +252,16 @@ impl Shared<'_> {
             remove(&folder)?;
         }
         Ok(attempt)
+    }
+
+    /// A violation or a crash of a run that the hunt has not met before.
+    fn news<'o>(&self, observed: &'o Observed) -> Option<&'o str> {
+        let groups = self.groups();
+        let mut crashes = observed.mishaps.notices.iter().filter(|it| it.kind == NoticeKind::Crash);
+        let violation = observed.symptoms.iter().find(|it| groups.is_new(&it.signature));
+        violation
+            .map(|it| &*it.explanation)
+            .or_else(|| Some(&*crashes.find(|it| groups.is_new_notice(it))?.text))
     }
 
     /// Executes the run with this number for the first time, without starting its cluster again if another run has done so.

@@ -120,6 +120,17 @@ impl Groups {
         naming
     }
 
+    /// Whether a signature is neither known nor part of a finding.
+    pub fn is_new(&self, signature: &str) -> bool {
+        !self.known.has(signature) && !self.names.contains_key(signature)
+    }
+
+    /// Whether a notice is neither known nor has an example.
+    pub fn is_new_notice(&self, notice: &Notice) -> bool {
+        !notice.signature.as_ref().is_some_and(|it| self.known.has(it))
+            && !self.claimed[Example::of_notice(notice) as usize].contains(&mishaps::key(notice))
+    }
+
     /// The other signatures of the finding with this name.
     pub fn also(&self, name: &str) -> Vec<String> {
         let members = self.names.iter().filter(|(signature, of)| *of == name && *signature != name);

@@ -44,17 +44,9 @@ impl Mishaps {
             NoticeKind::Stall => run.liveness.recovered == Some(false),
             _ => has_failed,
         };
-        let notice = |kind, text: &str, name: Option<String>| Notice {
-            kind: if is_explained(kind) { NoticeKind::Warning } else { kind },
-            text: cut_middle(text),
-            runs: 1,
-            first_seed: 0,
-            run: None,
-            signature: name.filter(|_| !is_explained(kind)).map(|name| {
-                format!("{}/{name}", run.target).replace(|c: char| c.is_whitespace() || c == '#', "-")
-            }),
-            known: false,
-            topic: None,
+        let notice = |kind, text: &str, name: Option<String>| match is_explained(kind) {
+            true => notice(run, NoticeKind::Warning, text, None),
+            false => notice(run, kind, text, name),
         };
         let errors = errors_of_test(history, run).into_iter().chain(commands_without_result(history));
         let mut notices = Vec::from_iter(errors.map(|TestError { kind, name, text }| {
@@ -103,6 +95,13 @@ impl Mishaps {
         Mishaps { notices, has_started, has_tested_age }
     }
 
+    /// Those of a run that has shown a violation or a crash, and then hung. It cannot be repeated to its end, so it is no finding.
+    pub fn of_hung_failure(run: &RunResult, what: &str) -> Mishaps {
+        let text = format!("a run hung after this had happened: {what}");
+        let notice = notice(run, NoticeKind::Unjudged, &text, Some("unjudged/hung-run".to_owned()));
+        Mishaps { notices: vec![notice], ..Mishaps::default() }
+    }
+
     /// Completes them with the reasons of the run's checks, and keeps one notice of each thing.
     pub fn add_reasons(&mut self, reasons: &[Reason]) {
         self.has_tested_age &= !reasons.contains(&Reason::AgeUntested);
@@ -115,6 +114,22 @@ impl Mishaps {
         }
         let mut seen = BTreeSet::new();
         self.notices.retain(|notice| seen.insert(key(notice)));
+    }
+}
+
+/// A notice of one run. With a `name`, a file of known findings can accept it.
+fn notice(run: &RunResult, kind: NoticeKind, text: &str, name: Option<String>) -> Notice {
+    let signature = name
+        .map(|name| format!("{}/{name}", run.target).replace(|c: char| c.is_whitespace() || c == '#', "-"));
+    Notice {
+        kind,
+        text: cut_middle(text),
+        runs: 1,
+        first_seed: 0,
+        run: None,
+        signature,
+        known: false,
+        topic: None,
     }
 }
 

@@ -350,3 +350,18 @@ pub fn a_full_store_loses_no_finding() {
     );
     assert!(code == Some(1) && !stderr.contains("bug in the provider"), "{stderr}");
 }
+
+/// One of the first states fails, and the hunt has a third of the time that all of them take.
+pub fn the_time_limit_drops_no_failure() {
+    let project = Project::with("", json!({}));
+    let test = json!({
+        "write": "for i in $(seq 400); do echo $i > count; echo $i; done",
+        "verify": "! read line || grep . count",
+        "crashes": ["kill"],
+    });
+    project.write("target.yaml", &json!({"name": "store", "test": test}).to_string());
+    let begun = std::time::Instant::now();
+    project.squall(1, "run target.yaml --seed 1");
+    let limit = begun.elapsed().as_millis() / 3;
+    project.squall(1, &format!("hunt target.yaml --seed 1 --parallel 1 --no-shrink --time-limit {limit}ms"));
+}

@@ -110,7 +110,7 @@ impl Case<'_> {
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
         let is_inferred = by.is_none() && !self.is_literal;
-        let loss = self.loss_in_run(&history, by);
+        let loss = self.loss_in_run(&history, by, warnings);
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));
@@ -257,15 +257,23 @@ impl Case<'_> {
     }
 
     /// What the workload of a run of squall's finds under a model with stale reads. The model alone accepts lost writes.
-    fn loss_in_run(self, history: &History, by: Option<&By>) -> Option<Verdict> {
+    fn loss_in_run(self, history: &History, by: Option<&By>, warnings: &mut Vec<String>) -> Option<Verdict> {
         let run = history.run.as_deref()?;
         let model =
             by.and_then(|by| consistency::model(by.consistency())).map_or(&*run.consistency, |it| it.name);
         let options = run.options.get("workload").cloned().unwrap_or_default();
         let workload = Registry::default().make_workload(&run.workload, &options).ok()?;
-        let checks = workload.checks(model).ok()?;
-        let checks = checks.iter().filter(|_| !workload.settle(model).is_zero());
-        let open = checks.map(|check| check.check(history, self.budget)).filter(|it| it.valid != Valid::Yes);
+        if workload.settle(model).is_zero() {
+            return None;
+        }
+        let Ok(checks) = workload.checks(model) else {
+            warnings.push(format!(
+                "not tested: lost writes, which `{model}` allows; `squall analyze` checks the run with its own model"
+            ));
+            return None;
+        };
+        let open =
+            checks.iter().map(|check| check.check(history, self.budget)).filter(|it| it.valid != Valid::Yes);
         open.min_by_key(|it| it.valid != Valid::No)
     }
 

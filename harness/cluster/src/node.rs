@@ -160,6 +160,12 @@ pub trait Node: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// See [`crate::processes::Processes::backoff`]. `programs` are the process ids of those that run.
+    #[doc(hidden)]
+    async fn backoff(&self, programs: &[u32]) -> Result<Duration, Error> {
+        self.processes().map_or(Ok(Duration::ZERO), |it| it.backoff(programs))
+    }
+
     /// The search for the states in which a crash can leave its data directory, if the provider has one.
     #[doc(hidden)]
     fn crash_states(&self) -> Option<Arc<dyn crate::crash_states::CrashStates>> {

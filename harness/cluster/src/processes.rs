@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::Error;
+use crate::{Error, Exit, Node, Program};
 
 /// A process with at most so many bytes of its own, such as a shell or `tee`, is not killed for memory beside a larger one.
 pub const SMALL: u64 = 1 << 20;
@@ -41,4 +41,30 @@ pub trait Processes: Send + Sync {
 
     /// Takes those limits away.
     fn free_descriptors(&self, programs: &[u32]) -> Result<(), Error>;
+}
+
+/// [`Processes::backoff`] for the rows of `/proc/net/tcp`.
+pub fn backoff_in(sockets: &str) -> Duration {
+    sockets.lines().filter_map(retransmission).max().unwrap_or_default()
+}
+
+/// The same for a node whose processes are out of sight.
+pub(crate) async fn backoff_by_command(node: &dyn Node) -> Result<Duration, Error> {
+    // A kernel without IPv6 lacks the second table.
+    let program = Program::new("wait for TCP", ["sh", "-c", "cat /proc/net/tcp*"]);
+    let output = node.run(&program, Duration::from_secs(10)).await?;
+    match output.exit {
+        Exit::Code(0) => Ok(backoff_in(&String::from_utf8_lossy(&output.stdout))),
+        exit => Err(Error::Unavailable(format!("`cat /proc/net/tcp` ended with {exit}"))),
+    }
+}
+
+/// When the socket of such a row retransmits next, if it is open and has done so after a timeout.
+fn retransmission(row: &str) -> Option<Duration> {
+    let [_, _, _, "01" | "02" | "08", _, timer, count, ..] = Vec::from_iter(row.split_whitespace())[..]
+    else {
+        return None;
+    };
+    let hundredths = u64::from_str_radix(timer.strip_prefix("01:")?, 16).ok()?;
+    (count != "00000000").then(|| Duration::from_millis(10 * hundredths))
 }

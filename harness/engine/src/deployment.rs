@@ -269,8 +269,8 @@ impl Deployment {
         self.programs(node).iter().filter(runs).count()
     }
 
-    /// The process ids of a node's programs, if all of them run.
-    pub(crate) fn pids(&self, node: usize) -> Option<Vec<u32>> {
+    /// The process id of each of a node's programs, if it runs.
+    fn each_pid(&self, node: usize) -> Vec<Option<u32>> {
         let pid = |program: &Program| match self.nodes[node].state(&program.name) {
             ProgramState::Running { pid } => Some(pid),
             _ => None,
@@ -278,12 +278,15 @@ impl Deployment {
         self.programs(node).iter().map(pid).collect()
     }
 
-    /// The time until each connection of the nodes that waits after a timeout has tried again.
-    pub(crate) fn backoff(&self) -> Result<Duration, Error> {
-        self.nodes.iter().enumerate().try_fold(Duration::ZERO, |longest, (index, node)| {
-            let Some((processes, pids)) = node.processes().zip(self.pids(index)) else { return Ok(longest) };
-            Ok(longest.max(processes.backoff(&pids)?))
-        })
+    /// The process ids of a node's programs, if all of them run.
+    pub(crate) fn pids(&self, node: usize) -> Option<Vec<u32>> {
+        self.each_pid(node).into_iter().collect()
+    }
+
+    /// The time until each connection of a node that waits after a timeout has tried again.
+    pub(crate) async fn backoff(&self, node: usize) -> Result<Duration, Error> {
+        let running = Vec::from_iter(self.each_pid(node).into_iter().flatten());
+        Ok(self.nodes[node].backoff(&running).await?)
     }
 
     /// Starts those programs of a node that are not running, except single programs that a fault keeps down.

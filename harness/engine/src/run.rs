@@ -668,8 +668,9 @@ impl<'a> ActiveRun<'a> {
         let mut settle =
             generator.as_ref().map_or(Duration::ZERO, |_| self.spec.workload.settle(&self.spec.consistency));
         // After a long partition, TCP may stay silent for as long again. A user's final checks may read replicas too.
-        if !settle.is_zero() || [OWN, described::COMMANDS].contains(&self.spec.workload.name()) {
-            settle += self.deployment.backoff()?;
+        if recovered && (!settle.is_zero() || [OWN, described::COMMANDS].contains(&self.spec.workload.name()))
+        {
+            settle += self.backoff().await;
         }
         if recovered && !settle.is_zero() {
             self.deployment.set_awaited(Some(format!("replicas to converge ({settle:?})")));
@@ -680,7 +681,9 @@ impl<'a> ActiveRun<'a> {
         }
         let skipped = match stop.reason() {
             Some(reason) => Some(format!("the run was stopped before its final reads: {reason}")),
-            None => (!recovered).then(|| "no final reads, because the cluster did not recover".to_owned()),
+            None => {
+                (!recovered).then(|| "no final reads, because the cluster was not seen to recover".to_owned())
+            }
         };
         if skipped.is_none() {
             self.phase("final");
@@ -698,6 +701,25 @@ impl<'a> ActiveRun<'a> {
                 Ok(workers)
             }
         }
+    }
+
+    /// The time until each connection that a fault may have silenced has tried again.
+    async fn backoff(&self) -> Duration {
+        let (deployment, mut longest, mut unseen) = (&self.deployment, Duration::ZERO, None);
+        for node in
+            (0..deployment.nodes.len()).filter(|it| deployment.was_harmed() && !deployment.roll.is_out(*it))
+        {
+            match deployment.backoff(node).await {
+                Ok(time) => longest = longest.max(time),
+                Err(error) => unseen = unseen.or(Some(error)),
+            }
+        }
+        if let Some(error) = unseen {
+            let text =
+                format!("the final checks may come before TCP has resumed after a partition ({error})");
+            self.note("warning", text);
+        }
+        longest
     }
 
     async fn drive_final(

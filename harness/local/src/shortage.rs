@@ -8,7 +8,7 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use squall_cluster::Error;
-use squall_cluster::processes::{Processes, SMALL};
+use squall_cluster::processes::{Processes, SMALL, backoff_in};
 
 use crate::usage::stat;
 
@@ -86,16 +86,6 @@ fn tcp_sockets(pid: i32) -> String {
         .concat()
 }
 
-/// When the socket of such a row retransmits next, if it is open and has done so after a timeout.
-fn retransmission(row: &str) -> Option<Duration> {
-    let [_, _, _, "01" | "02" | "08", _, timer, count, ..] = Vec::from_iter(row.split_whitespace())[..]
-    else {
-        return None;
-    };
-    let hundredths = u64::from_str_radix(timer.strip_prefix("01:")?, 16).ok()?;
-    (count != "00000000").then(|| Duration::from_millis(10 * hundredths))
-}
-
 fn is_large(pid: i32) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     let kilobytes =
@@ -121,8 +111,7 @@ impl Processes for Shortage {
     }
 
     fn backoff(&self, programs: &[u32]) -> Result<Duration, Error> {
-        let sockets = programs.first().map(|pid| tcp_sockets(*pid as i32)).unwrap_or_default();
-        Ok(sockets.lines().filter_map(retransmission).max().unwrap_or_default())
+        Ok(programs.first().map(|pid| backoff_in(&tcp_sockets(*pid as i32))).unwrap_or_default())
     }
 
     fn limit_descriptors(&self, programs: &[u32], room: u32) -> Result<(), Error> {

@@ -153,6 +153,24 @@ pub fn a_running_cluster_is_judged_and_left_running() {
     wait_until("the test's servers end by their pids", || !pids.iter().any(|pid| lives(*pid)));
 }
 
+/// The kernel of the nodes is played by `run`, which shows a connection that retransmits in 1.5 s.
+pub fn final_reads_wait_for_tcp() {
+    let servers = Servers::start();
+    let text = "seed: 1\nworkloads: [{set: {settle: 100ms, consistency: sequential}}]\nwarm_up: 500ms\ntime_limit: 2s\n\
+                schedule: [{at: 200ms, for: 500ms, fault: pause}]\n";
+    let blind = campaign(&servers, text);
+    assert!(blind.stderr.contains("before TCP has resumed"), "{}", blind.stderr);
+    let cluster = std::fs::read_to_string(servers.file("cluster.yaml")).expect("a file");
+    let row = "0: 0100007F:1B58 0100007F:1B59 01 00000010:00000000 01:00000096 00000003";
+    servers.write("cluster.yaml", &format!("{cluster}run: 'echo {row}; : {{command}}'\n"));
+    let done = campaign(&servers, text);
+    assert!(!done.stderr.contains("before TCP has resumed"), "{}", done.stderr);
+    let run = servers.file("store/latest").join(done.json["runs"][0]["name"].as_str().expect("a name"));
+    let (log, _) = squall_history::runlog::read_log_file(&run.join("history.jsonl.zst")).expect("a log");
+    let [recovered, last] = ["recovered", "final"].map(|phase| log.phase_start(phase).expect(phase));
+    assert!(last - recovered >= 1_600_000_000, "{} ns", last - recovered);
+}
+
 fn refused(dir: &Path, cluster: &str, text: &str, why: &str) {
     std::fs::write(dir.join("cluster.yaml"), cluster).expect("a file");
     std::fs::write(dir.join("campaign.yaml"), format!("provider: {{attach: cluster.yaml}}\n{text}"))

@@ -325,6 +325,7 @@ fn real_time() -> Vec<Test> {
             "a_running_cluster_is_judged_and_left_running",
             attached::a_running_cluster_is_judged_and_left_running,
         ),
+        Test::new("final_reads_of_a_running_cluster_wait_for_tcp", attached::final_reads_wait_for_tcp),
         Test::new(
             "what_a_running_cluster_cannot_bear_is_refused",
             attached::what_a_running_cluster_cannot_bear_is_refused,

@@ -284,6 +284,10 @@ impl Node for AttachedNode {
         Ok(Output { exit: said.exit, stdout: said.printed.into_bytes(), stderr: Vec::new() })
     }
 
+    async fn backoff(&self, _: &[u32]) -> Result<Duration, Error> {
+        crate::processes::backoff_by_command(self).await
+    }
+
     async fn wipe(&self) -> Result<(), Error> {
         Err(Error::Unavailable(format!("the provider `attach` cannot wipe the data of {}", self.name)))
     }

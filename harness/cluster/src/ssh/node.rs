@@ -222,6 +222,10 @@ impl Node for SshNode {
         })
     }
 
+    async fn backoff(&self, _: &[u32]) -> Result<Duration, Error> {
+        crate::processes::backoff_by_command(self).await
+    }
+
     async fn wipe(&self) -> Result<(), Error> {
         if let Some(program) = self.book.running() {
             return Err(Error::Invalid(format!(

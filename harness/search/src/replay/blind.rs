@@ -6,7 +6,7 @@ use std::path::Path;
 use squall_checkers::run::{Invariants, LogScan};
 use squall_checkers::{Check as _, Valid};
 use squall_engine::inside::ERASED;
-use squall_facts::notes::{NodeState, Panic, TestTraffic, Tolerated};
+use squall_facts::notes::{NodeState, Panic, TemplateCommands, TestTraffic, Tolerated};
 use squall_history::{FaultPhase, History};
 use squall_reports::{RunOutcome, RunResult};
 
@@ -38,6 +38,9 @@ pub(super) struct Sight {
     successes: u64,
     nodes: Vec<String>,
     injections: BTreeSet<(String, Vec<String>)>,
+    seed: Option<u64>,
+    /// The functions of its operations, which include the names of test commands.
+    functions: BTreeSet<String>,
 }
 
 /// The logs that a description lists are links. That of a program's output has the program's name, which a fix may change.
@@ -81,6 +84,10 @@ fn injections(history: &History) -> BTreeSet<(String, Vec<String>)> {
     begun.map(|fault| (fault.kind.clone(), fault.nodes.clone())).collect()
 }
 
+fn seed(history: &History) -> Option<u64> {
+    history.run.as_ref().map(|run| run.seed)
+}
+
 fn has_traffic(history: &History) -> bool {
     TestTraffic::all(history).all(|(_, it)| it.packets != Some(0))
 }
@@ -104,6 +111,14 @@ impl Sight {
             had_traffic: has_traffic(failed),
             nodes: nodes(failed),
             injections: injections(failed),
+            seed: seed(failed),
+            functions: failed
+                .ops()
+                .map(|op| op.f)
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
         }
     }
 
@@ -119,6 +134,14 @@ impl Sight {
             && result.liveness.recovered == Some(true)
             && result.checks.iter().all(|(name, it)| (name == VACUITY) != (it.valid == Valid::Yes))
             && 2 * result.operations.ok >= self.successes
+    }
+
+    /// Whether another seed has drawn another template or final command. The runs with the failed seed show whether its check is left.
+    fn drew_others(&self, history: &History) -> bool {
+        let is_left_out =
+            |name: &&str| self.functions.contains(*name) && history.ops().all(|op| op.f != *name);
+        seed(history) != self.seed
+            && TemplateCommands::all(history).any(|(_, it)| it.names.iter().any(is_left_out))
     }
 
     /// Why the run in `dir` may lack the failure although the bug is still there.
@@ -144,7 +167,8 @@ impl Sight {
                 "with other nodes, `{kind}` no longer hits {}; verify the fix with a hunt",
                 victims.join(", ")
             ))
-        } else if let Some(name) = self.violated.unevaluated(&history) {
+        } else if let Some(name) = self.violated.unevaluated(&history).filter(|_| !self.drew_others(&history))
+        {
             Some(format!("`{name}` was not evaluated; the test or the program must still assert it"))
         } else if let Some((_, exit)) = Tolerated::all(&history).find(|(_, it)| is_new(it)) {
             let cause = exit

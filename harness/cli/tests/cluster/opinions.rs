@@ -125,6 +125,10 @@ pub fn tests() -> Vec<Test> {
             "hunts_notice_a_rare_error_of_a_check",
             innocents::a_hunt_passes_no_check_that_sometimes_has_an_error,
         ),
+        clusters(
+            "hunts_notice_a_crash_in_an_unfinished_run",
+            notices::the_time_limit_drops_no_crash_on_local,
+        ),
         clusters("hunts_harm_on_local", harms_work_on_local),
         clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
         clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),

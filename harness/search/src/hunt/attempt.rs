@@ -177,12 +177,12 @@ impl Shared<'_> {
         };
 
         self.active.borrow_mut().remove(&number);
+        // The end of the search must not drop what a run has already shown. Only a whole simulation can be confirmed.
+        let has_news = !ended.has_hung && self.news(&ended.seen).is_some();
         let mut cut_short = halt.is_stopped()
             && ended.result.hash.is_none()
-            && (deterministic || ended.result.outcome != RunOutcome::Fail);
-        // The end of the search must not drop what a simulation has already shown, and only a whole one can be confirmed.
-        let is_wanted = !self.stop.is_stopped() && !self.decisive.get();
-        if cut_short && deterministic && is_wanted && !ended.has_hung && self.news(&ended.seen).is_some() {
+            && (deterministic || ended.result.outcome != RunOutcome::Fail && !has_news);
+        if cut_short && has_news && !self.stop.is_stopped() && !self.decisive.get() {
             let until = (&self.stop, Pace(None).limit(&pick.plan, deterministic));
             ended = self.discarded(&pick, None, until, self.guided).await?;
             cut_short = ended.result.hash.is_none() && (ended.has_hung || self.stop.is_stopped());

@@ -365,3 +365,10 @@ pub fn the_time_limit_drops_no_failure() {
     let limit = begun.elapsed().as_millis() / 3;
     project.squall(1, &format!("hunt target.yaml --seed 1 --parallel 1 --no-shrink --time-limit {limit}ms"));
 }
+
+pub fn the_time_limit_drops_no_crash_on_local() {
+    let project = restarted("segfaults");
+    project.write("campaign.yaml", &CAMPAIGN.replace("time_limit: 1s", "time_limit: 10m"));
+    let done = project.hunt(2, "--provider local --seed 1 --time-limit 20s");
+    assert_eq!(notice(&project, &done, "SIGSEGV"), json!(["crash", 1]));
+}

@@ -16,6 +16,7 @@ use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::vary::WorkloadVariations;
 
 use crate::common::{Elements, can_live};
+use crate::durability::LostAfter;
 use crate::each_final_read::EachFinalRead;
 use crate::final_reads;
 use crate::keyed::keyed;
@@ -89,9 +90,9 @@ impl Workload for Set {
             "sequential" | "serializable" => {
                 let check = Settled::new(SetFull { linearizable: false }, &["lost"]);
                 Ok(vec![if self.options.every_node {
-                    Box::new(EachFinalRead(check))
+                    Box::new(LostAfter(EachFinalRead(check), self.options.settle))
                 } else {
-                    Box::new(check)
+                    Box::new(LostAfter(check, self.options.settle))
                 }])
             }
             other => Err(Error::Config(format!(

@@ -670,7 +670,25 @@ impl<'a> ActiveRun<'a> {
         // After a long partition, TCP may stay silent for as long again. A user's final checks may read replicas too.
         if recovered && (!settle.is_zero() || [OWN, described::COMMANDS].contains(&self.spec.workload.name()))
         {
-            settle += self.backoff().await;
+            let (time, unseen) = self.backoff().await;
+            settle += time;
+            if let Some(error) = unseen {
+                let text =
+                    format!("the final checks may come before TCP has resumed after a partition ({error})");
+                self.note("warning", text);
+            }
+        }
+        if !recovered
+            && !stop.is_stopped()
+            && let (time, _) = self.backoff().await
+            && !time.is_zero()
+        {
+            let text = format!(
+                "a connection of the nodes still waited for TCP, which retransmits in {:.1} s; if the system may wait for that \
+                 instead of connecting again, raise `recovery_limit`",
+                time.as_secs_f64()
+            );
+            self.note("warning", text);
         }
         if recovered && !settle.is_zero() {
             self.deployment.set_awaited(Some(format!("replicas to converge ({settle:?})")));
@@ -703,8 +721,8 @@ impl<'a> ActiveRun<'a> {
         }
     }
 
-    /// The time until each connection that a fault may have silenced has tried again.
-    async fn backoff(&self) -> Duration {
+    /// The time until each connection that a fault may have silenced has tried again, and why a node does not tell.
+    async fn backoff(&self) -> (Duration, Option<Error>) {
         let (deployment, mut longest, mut unseen) = (&self.deployment, Duration::ZERO, None);
         for node in
             (0..deployment.nodes.len()).filter(|it| deployment.was_harmed() && !deployment.roll.is_out(*it))
@@ -714,12 +732,7 @@ impl<'a> ActiveRun<'a> {
                 Err(error) => unseen = unseen.or(Some(error)),
             }
         }
-        if let Some(error) = unseen {
-            let text =
-                format!("the final checks may come before TCP has resumed after a partition ({error})");
-            self.note("warning", text);
-        }
-        longest
+        (longest, unseen)
     }
 
     async fn drive_final(

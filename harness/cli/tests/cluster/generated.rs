@@ -33,7 +33,17 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 78] = [
+const NIGHTLY: [(&str, &str, &str); 80] = [
+    (
+        "silent_templates_that_miss_the_server",
+        "180324",
+        "twist=test-misses-the-server trial=run form=plain seed=26 way=templates consumer=waits report=code",
+    ),
+    (
+        "fix_of_one_of_two_final_commands",
+        "180175",
+        "twist=loses trial=replay seed=53 way=templates consumer=waits members=none apps=0",
+    ),
     (
         "lost_replies_of_rare_requests",
         "170030",

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 
+use regex_lite::Regex;
 use squall_engine::Deployment;
 use squall_facts::details::{LoggedError, Uncaught, Victim};
 
@@ -78,9 +79,7 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
             (Some(Cause::WrongAnswer), _) | (_, Sign::Assertion | Sign::Mixed) if is_fatal => {
                 Some(Hidden::Death)
             }
-            (Some(Cause::WrongAnswer), _) if matching_names.is_empty() && !counts_nothing(message) => {
-                Some(Hidden::Failure)
-            }
+            (Some(Cause::WrongAnswer), _) if !counts_nothing(rules, message) => Some(Hidden::Failure),
             (_, Sign::Assertion | Sign::Mixed) if is_unjudged(message) => Some(Hidden::Failure),
             _ if is_outage => is_fatal.then_some(Hidden::Outage),
             _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
@@ -125,9 +124,15 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
     traces.chain(lines.filter_map(|(line, is_outage)| Some((weigh(&line, is_outage, false)?, line)))).max()
 }
 
-/// Whether a line may be a summary such as `orders lost: 0`.
-fn counts_nothing(line: &str) -> bool {
-    line.split(|c: char| !c.is_alphanumeric()).any(|word| word == "0")
+/// Whether all that `wrong_answer` matches in a line is counted as zero, as in `lost orders: 0` or `7 sent, 0 lost`.
+fn counts_nothing(rules: &Rules, line: &str) -> bool {
+    static BEFORE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"(^|[,;:(])\s*0 ([a-z]+ )?$").expect("a valid pattern"));
+    static AFTER: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"^([a-z_ ]*[:=])?\s*0\s*($|[,;)/]|of |\w+=)").expect("a valid pattern"));
+    let mut matches = rules.wrong_answers(line).peekable();
+    matches.peek().is_some()
+        && matches.all(|it| BEFORE.is_match(&line[..it.start]) || AFTER.is_match(&line[it.end..]))
 }
 
 /// Whether a line has the words with which a runtime reports a failed assertion.
@@ -142,7 +147,7 @@ fn reports_absence(line: &str) -> bool {
     line == "Killed"
         || super::loading::lacks_program(line)
         || line.contains(": can't open file '")
-        || line.contains("sh: ")
+        || super::loading::is_of_shell(line)
             && [": Permission denied", ": No such file or directory"].iter().any(|it| line.ends_with(it))
 }
 
@@ -172,6 +177,37 @@ impl Told {
             properties.record(FINALLY, &format!("a part of {name}"), None, &why, &[]);
         } else {
             properties.warn(format!("`{name}` exited with 0 after an error ({message}); if that has cut a check short, let it fail then"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::declared::commands::TestOf;
+
+    #[test]
+    fn a_zero_excuses_only_the_wrong_answer_that_it_counts() {
+        let rules = Rules::of(&TestOf { wrong_answer: vec!["(?i)lost".to_owned()], ..TestOf::default() });
+        for line in [
+            "lost: 0",
+            "LOST 0 of 7",
+            "lost orders: 0, sent: 7",
+            "lost=0 sent=7",
+            "7 sent, 0 orders lost",
+            "0 lost",
+        ] {
+            assert!(counts_nothing(&rules, line), "{line}");
+        }
+        for line in [
+            "LOST: 10.0.0.1 has 13",
+            "LOST: expected 15, got 0",
+            "LOST: 0.5 s",
+            "key 0 lost",
+            "LOST 0: no row",
+            "10 lost",
+        ] {
+            assert!(!counts_nothing(&rules, line), "{line}");
         }
     }
 }

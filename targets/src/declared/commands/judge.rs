@@ -13,7 +13,7 @@ use super::execute::{Ended, Execution};
 use super::failures::{Seen, failed_cases};
 use super::plan::Inventory;
 use super::settings::TestOf;
-use super::suite::{Case, Cause, State};
+use super::suite::{Case, Cause, Rules, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
@@ -51,6 +51,7 @@ struct Tally {
 
 pub(super) struct Judge {
     properties: Properties,
+    rules: Rules,
     /// The commands that have a failure with an unclear cause.
     doubted: Mutex<BTreeSet<String>>,
     /// Whether a command that has passed must go on passing until the first fault.
@@ -63,6 +64,7 @@ impl Judge {
         let is_workload = !test.has_templates();
         Judge {
             properties: Properties::new(recorder),
+            rules: Rules::of(test),
             doubted: Mutex::default(),
             is_workload,
             tallies: Mutex::default(),
@@ -252,7 +254,7 @@ impl Judge {
                 // The system may also have started unusable, so no hunt may pass over this.
                 self.expect(UNCLEAR, name, &why);
             }
-            Ended::Failed(_) => match super::loading::own_error(execution) {
+            Ended::Failed(_) => match self.own_error(execution) {
                 Some(error) => {
                     self.expect(kind, name, &execution.how);
                     // The error may be in the code that reports a finding, so no hunt may pass over this.
@@ -275,16 +277,19 @@ impl Judge {
         }
     }
 
+    /// A `wrong_answer` must match such an error from its class on: a word such as `lost` may also be an undefined name.
+    fn own_error(&self, check: &Execution) -> Option<String> {
+        super::loading::own_error(check)
+            .filter(|error| self.rules.wrong_answers(error).all(|it| it.start > 0))
+    }
+
     /// Whether a check may have failed only because the test cannot use the system at all, as with a wrong password.
     fn is_broken_test(&self, check: &Execution) -> bool {
         let (tallies, cause) = (self.tallies(), check.cause());
         let never_worked = |it: &Tally| {
             it.passed == 0 && (it.has_failed_when_calm || it.tolerated > 0 && cause == Some(Cause::Excused))
         };
-        self.is_workload
-            && cause != Some(Cause::WrongAnswer)
-            && !tallies.is_empty()
-            && tallies.values().all(never_worked)
+        cause != Some(Cause::WrongAnswer) && !tallies.is_empty() && tallies.values().all(never_worked)
     }
 
     fn warn_of_skips(&self, name: &str, execution: &Execution) {

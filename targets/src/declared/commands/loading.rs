@@ -21,16 +21,10 @@ const MISSING: [&str; 10] = [
     "*** No rule to make target ",
 ];
 /// How they say that source code is malformed.
-const MALFORMED: [&str; 6] = [
-    "SyntaxError: ",
-    "IndentationError: ",
-    ": Syntax error: ",
-    ": syntax error near ",
-    ": unexpected operator",
-    " [build failed]",
-];
+const MALFORMED: [&str; 5] =
+    ["SyntaxError: ", "IndentationError: ", ": Syntax error: ", ": syntax error near ", " [build failed]"];
 /// The classes of exceptions that no answer of the system causes.
-const OF_SOURCE: [&str; 3] = ["ImportError: ", "NameError: ", "ReferenceError: "];
+const OF_SOURCE: [&str; 4] = ["ImportError: ", "ModuleNotFoundError: ", "NameError: ", "ReferenceError: "];
 /// Those of a missing variable or file, if no request has preceded them.
 const OF_SETTINGS: [&str; 2] = ["KeyError: ", "FileNotFoundError: "];
 
@@ -59,8 +53,10 @@ pub(super) fn own_error(execution: &Execution) -> Option<String> {
     let is_among = |classes: &[&str], message: &str| classes.iter().any(|class| message.starts_with(class));
     if execution.has_failed_cases {
         let of_source = |case: &&Case| {
-            let mut lines = case.messages.iter().flat_map(|it| it.lines());
-            lines.find(|line| is_among(&OF_SOURCE, line.trim_start())).map(first_words)
+            let mut lines = case.messages.iter().flat_map(|it| it.lines()).map(str::trim_start);
+            // An assertion may quote the traceback of a server.
+            let is_own = |line: &&str| is_among(&OF_SOURCE, line) && !is_assertion(case);
+            lines.find(is_own).map(first_words)
         };
         return execution.failures().iter().map(of_source).collect::<Option<Vec<_>>>()?.pop();
     }
@@ -70,11 +66,35 @@ pub(super) fn own_error(execution: &Execution) -> Option<String> {
         Some(Uncaught { message, .. }) => (is_among(&OF_SOURCE, &message)
             || is_before_requests && is_among(&OF_SETTINGS, &message))
         .then_some(message),
-        None => execution.whole.lines().find(|it| is_unjudged && lacks_program(it)).map(first_words),
+        None => execution
+            .whole
+            .lines()
+            .find(|it| is_unjudged && (lacks_program(it) || lacks_operator(it)))
+            .map(first_words),
     }
+}
+
+fn is_assertion(case: &Case) -> bool {
+    let by_name = || case.messages.first().is_some_and(|it| it.starts_with("AssertionError"));
+    case.is_assertion.unwrap_or_else(by_name)
+}
+
+/// Whether a line begins as the errors of shells do: `sh: `, `./check: 3: ` or `check.sh: line 3: `.
+pub(super) fn is_of_shell(line: &str) -> bool {
+    let mut parts = line.split(": ");
+    let (Some(name), Some(next)) = (parts.next(), parts.next()) else { return false };
+    let is_shell = name.rsplit('/').next().is_some_and(|it| ["sh", "ash", "bash", "dash"].contains(&it));
+    let is_script = name.contains(['/', '.']) && !name.contains(' ');
+    is_shell || is_script && next.trim_start_matches("line ").parse::<u32>().is_ok()
 }
 
 /// Whether a shell says that it cannot find a program.
 pub(super) fn lacks_program(line: &str) -> bool {
-    line.ends_with(": command not found") || line.contains("sh: ") && line.ends_with(": not found")
+    line.ends_with(": command not found") || is_of_shell(line) && line.ends_with(": not found")
+}
+
+/// Whether dash has refused a comparison, such as `==`. If it names an operator, an empty answer has taken the place of an operand.
+fn lacks_operator(line: &str) -> bool {
+    let word = line.strip_suffix(": unexpected operator").and_then(|it| it.rsplit(": ").next());
+    word.is_some_and(|it| !it.starts_with(['=', '!', '-']))
 }

@@ -29,6 +29,11 @@ pub fn a_replica_may_wait_for_tcp(provider: &str) {
     project.write("campaign.yaml", &campaign.to_string());
     let run = format!("run campaign.yaml --provider {provider} --seed 1");
     project.squall(0, &run);
+    // A run under the strong model does not wait, so it cannot show a loss under the weak one.
+    let strong = project.squall(1, &format!("{run} --consistency linearizable --store strong"));
+    let name = strong.json["runs"][0]["name"].as_str().expect("a name");
+    let done = project.squall(2, &format!("analyze strong/latest/{name} --consistency sequential"));
+    assert!(done.json.to_string().contains("no time to catch up"), "{}", done.json);
     let (mut target, mut campaign) = (target, campaign);
     target["test"] = json!({
         "workload": "/usr/bin/python3 -S replica.py add",
@@ -39,6 +44,13 @@ pub fn a_replica_may_wait_for_tcp(provider: &str) {
     project.write("target.yaml", &target.to_string());
     project.write("campaign.yaml", &campaign.to_string());
     project.squall(0, &run);
+    // A limit on the recovery holds all the same, and the summary names what may be its cause.
+    (target["roles"]["replica"]["healed"], campaign["recovery_limit"]) =
+        (json!({"command": ["false"]}), "1s".into());
+    project.write("target.yaml", &target.to_string());
+    project.write("campaign.yaml", &campaign.to_string());
+    let done = project.squall(1, &run);
+    assert!(done.stderr.contains("still waited for TCP"), "{}", done.stderr);
 }
 
 pub fn a_check_that_cannot_be_loaded_is_no_violation() {
@@ -52,6 +64,27 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
             "import unittest\nclass Audit(unittest.TestCase):\n    def test(self): lost\nunittest.main()",
             2,
             "error of its own: NameError",
+        ),
+        (
+            "finally",
+            "import unittest\nclass Audit(unittest.TestCase):\n    def test(self): self.assertEqual(1, 2, 'page:\\nNameError: x')\n\
+             unittest.main()",
+            1,
+            "1 != 2",
+        ),
+        ("finally", "raise SystemExit('after a crash: order 7: not found')", 1, "order 7"),
+        (
+            "finally",
+            "import os; raise SystemExit(os.system('[ $(true) = 7 ]') > 0)",
+            1,
+            "unexpected operator",
+        ),
+        ("finally", "import os; raise SystemExit(os.system('[ 7 == 7 ]') > 0)", 2, "error of its own"),
+        (
+            "finally",
+            "import socket; socket.create_connection(('db', 7000)).send(b'get 0\\n'); import nil",
+            2,
+            "error of its own",
         ),
         ("finally", "def audit(:", 255, "SyntaxError"),
         ("finally", "raise SystemExit('2 files differ')", 1, "2 files differ"),

@@ -2,6 +2,8 @@
 //!
 //! Whatever has signs of both an assertion and an outage, or of neither, proves nothing by its words.
 
+use std::ops::Range;
+
 use regex_lite::Regex;
 use squall_cluster::Exit;
 
@@ -166,6 +168,11 @@ impl Rules {
     /// Whether a line matches the description's `wrong_answer`.
     pub fn names_wrong_answer(&self, output: &str) -> bool {
         output.lines().any(|line| self.wrong_answer.iter().any(|it| it.is_match(line)))
+    }
+
+    /// The parts of a line that `wrong_answer` matches.
+    pub fn wrong_answers<'a>(&'a self, line: &'a str) -> impl Iterator<Item = Range<usize>> + 'a {
+        self.wrong_answer.iter().flat_map(|it| it.find_iter(line)).map(|it| it.range())
     }
 
     /// Whether exit codes decide, instead of messages.

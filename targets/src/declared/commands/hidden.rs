@@ -11,6 +11,7 @@ use squall_facts::details::{LoggedError, Uncaught, Victim};
 
 use super::execute::Execution;
 use super::judge::FINALLY;
+use super::loading::{is_of_shell, lacks_operator, lacks_program};
 use super::outcome::first_words;
 use super::plan::{Kind, TestCommand};
 use super::suite::{Case, Cause, Rules, Sign, logged_errors, reports_signal};
@@ -81,6 +82,7 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
             }
             (Some(Cause::WrongAnswer), _) if !counts_nothing(rules, message) => Some(Hidden::Failure),
             (_, Sign::Assertion | Sign::Mixed) if is_unjudged(message) => Some(Hidden::Failure),
+            _ if lacks_operator(message) => Some(Hidden::Failure),
             _ if is_outage => is_fatal.then_some(Hidden::Outage),
             _ => Some(if is_fatal { Hidden::Death } else { Hidden::Error }),
         }
@@ -114,7 +116,10 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
             || reports_assertion(line) && !is_in_report();
         (is_failure && !line.starts_with('+')).then(|| (first_words(line.trim_start()), false))
     });
-    let absent = output.lines().filter(|line| reports_absence(line)).map(|it| (first_words(it), false));
+    let absent = output
+        .lines()
+        .filter(|line| reports_absence(line) || lacks_operator(line))
+        .map(|it| (first_words(it), false));
     // So ends a program in Rust whose `main` returns an error.
     let last = output.trim_end().lines().next_back().filter(|line| line.starts_with("Error: ")).map(|it| {
         let is_outage = Sign::of(&Case::failed("", vec![it.to_owned()])) == Sign::Outage;
@@ -128,10 +133,14 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
 fn counts_nothing(rules: &Rules, line: &str) -> bool {
     static BEFORE: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"(^|[,;:(])\s*0 ([a-z]+ )?$").expect("a valid pattern"));
-    static AFTER: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r"^([a-z_ ]*[:=])?\s*0\s*($|[,;)/]|of |\w+=)").expect("a valid pattern"));
+    // Only a plural says what is counted: `key=0` and `got 0` are parts of a wrong answer.
+    static AFTER: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"^\w*( [a-z]{3,}s)?["']?\s*[:=]?\s*\b0\s*($|[,;(){}/%|]|of |\w+[:=]|[a-z]{3,}s\b)"#)
+            .expect("a valid pattern")
+    });
     let mut matches = rules.wrong_answers(line).peekable();
     matches.peek().is_some()
+        && !["want", "expect"].iter().any(|it| line.contains(it))
         && matches.all(|it| BEFORE.is_match(&line[..it.start]) || AFTER.is_match(&line[it.end..]))
 }
 
@@ -145,9 +154,9 @@ fn reports_assertion(line: &str) -> bool {
 /// Whether a line says that a program did not run, or was killed. A script may expect that.
 fn reports_absence(line: &str) -> bool {
     line == "Killed"
-        || super::loading::lacks_program(line)
+        || lacks_program(line)
         || line.contains(": can't open file '")
-        || super::loading::is_of_shell(line)
+        || is_of_shell(line)
             && [": Permission denied", ": No such file or directory"].iter().any(|it| line.ends_with(it))
 }
 
@@ -196,6 +205,10 @@ mod tests {
             "lost=0 sent=7",
             "7 sent, 0 orders lost",
             "0 lost",
+            "lost 0 writes",
+            r#"{"sent": 7, "lost": 0}"#,
+            "lost: 0 (0.0%)",
+            "lost: 0 duplicated: 0",
         ] {
             assert!(counts_nothing(&rules, line), "{line}");
         }
@@ -206,6 +219,10 @@ mod tests {
             "key 0 lost",
             "LOST 0: no row",
             "10 lost",
+            "LOST key=0 got=13",
+            "LOST rows=0 want=1",
+            "LOST: 0 vs 1",
+            "lost: 10",
         ] {
             assert!(!counts_nothing(&rules, line), "{line}");
         }

@@ -289,7 +289,11 @@ impl Judge {
         let never_worked = |it: &Tally| {
             it.passed == 0 && (it.has_failed_when_calm || it.tolerated > 0 && cause == Some(Cause::Excused))
         };
-        cause != Some(Cause::WrongAnswer) && !tallies.is_empty() && tallies.values().all(never_worked)
+        // The only execution of a singleton may have met an outage.
+        (self.is_workload || tallies.values().map(|it| it.tolerated).sum::<u32>() > 1)
+            && cause != Some(Cause::WrongAnswer)
+            && !tallies.is_empty()
+            && tallies.values().all(never_worked)
     }
 
     fn warn_of_skips(&self, name: &str, execution: &Execution) {

@@ -5,7 +5,7 @@ use squall_facts::details::Uncaught;
 
 use super::execute::{Ended, Execution};
 use super::outcome::first_words;
-use super::suite::{Case, Cause, uncaught};
+use super::suite::{Case, Cause, Sign, uncaught};
 
 /// How runtimes say that a script, a module or a class is missing.
 const MISSING: [&str; 10] = [
@@ -54,9 +54,7 @@ pub(super) fn own_error(execution: &Execution) -> Option<String> {
     if execution.has_failed_cases {
         let of_source = |case: &&Case| {
             let mut lines = case.messages.iter().flat_map(|it| it.lines()).map(str::trim_start);
-            // An assertion may quote the traceback of a server.
-            let is_own = |line: &&str| is_among(&OF_SOURCE, line) && !is_assertion(case);
-            lines.find(is_own).map(first_words)
+            lines.find(|line| is_among(&OF_SOURCE, line)).map(first_words)
         };
         return execution.failures().iter().map(of_source).collect::<Option<Vec<_>>>()?.pop();
     }
@@ -66,26 +64,29 @@ pub(super) fn own_error(execution: &Execution) -> Option<String> {
         Some(Uncaught { message, .. }) => (is_among(&OF_SOURCE, &message)
             || is_before_requests && is_among(&OF_SETTINGS, &message))
         .then_some(message),
-        None => execution
-            .whole
-            .lines()
-            .find(|it| is_unjudged && (lacks_program(it) || lacks_operator(it)))
-            .map(first_words),
+        None => {
+            // A script goes on after such an error, and then exits with its code for violations.
+            let has_assertion = execution.failures().iter().any(|it| Sign::of(it) == Sign::Assertion);
+            let is_own =
+                |line: &&str| lacks_operator(line) || (is_unjudged || !has_assertion) && lacks_program(line);
+            execution.whole.lines().find(is_own).map(first_words)
+        }
     }
 }
 
-fn is_assertion(case: &Case) -> bool {
-    let by_name = || case.messages.first().is_some_and(|it| it.starts_with("AssertionError"));
-    case.is_assertion.unwrap_or_else(by_name)
-}
-
-/// Whether a line begins as the errors of shells do: `sh: `, `./check: 3: ` or `check.sh: line 3: `.
+/// Whether a line is a shell's error about a program, as after `sh: `, `./check: 3: jq: ` or `check.sh: line 3: jq: `.
 pub(super) fn is_of_shell(line: &str) -> bool {
-    let mut parts = line.split(": ");
-    let (Some(name), Some(next)) = (parts.next(), parts.next()) else { return false };
-    let is_shell = name.rsplit('/').next().is_some_and(|it| ["sh", "ash", "bash", "dash"].contains(&it));
-    let is_script = name.contains(['/', '.']) && !name.contains(' ');
-    is_shell || is_script && next.trim_start_matches("line ").parse::<u32>().is_ok()
+    let is_script =
+        |name: &str| name.starts_with(['/', '.']) || name.contains(['/', '.']) && !name.contains(' ');
+    match Vec::from_iter(line.split(": "))[..] {
+        [name, _, ..] if ["sh", "ash", "bash", "dash"].contains(&name.rsplit('/').next().unwrap_or(name)) => {
+            true
+        }
+        [name, number, _, _, ..] => {
+            is_script(name) && number.trim_start_matches("line ").parse::<u32>().is_ok()
+        }
+        _ => false,
+    }
 }
 
 /// Whether a shell says that it cannot find a program.
@@ -94,7 +95,29 @@ pub(super) fn lacks_program(line: &str) -> bool {
 }
 
 /// Whether dash has refused a comparison, such as `==`. If it names an operator, an empty answer has taken the place of an operand.
-fn lacks_operator(line: &str) -> bool {
+pub(super) fn lacks_operator(line: &str) -> bool {
     let word = line.strip_suffix(": unexpected operator").and_then(|it| it.rsplit(": ").next());
     word.is_some_and(|it| !it.starts_with(['=', '!', '-']))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_shell_reports_a_missing_program() {
+        for line in [
+            "sh: jq: not found",
+            "/bin/sh: 1: jq: not found",
+            "./my tests/check: 3: jq: not found",
+            "a.sh: line 3: jq: not found",
+        ] {
+            assert!(lacks_program(line), "{line}");
+        }
+        for line in
+            ["/orders/23: 404: not found", "after a crash: order 7: not found", "flush: 7: key: not found"]
+        {
+            assert!(!lacks_program(line), "{line}");
+        }
+    }
 }

@@ -65,13 +65,7 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
             2,
             "error of its own: NameError",
         ),
-        (
-            "finally",
-            "import unittest\nclass Audit(unittest.TestCase):\n    def test(self): self.assertEqual(1, 2, 'page:\\nNameError: x')\n\
-             unittest.main()",
-            1,
-            "1 != 2",
-        ),
+        ("finally", "import os; os.system('[ 7 == 7 ]')", 2, "unexpected operator"),
         ("finally", "raise SystemExit('after a crash: order 7: not found')", 1, "order 7"),
         (
             "finally",
@@ -113,7 +107,24 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
     let test = json!({"workload": REQUEST, "finally": "/usr/bin/python3 -S check.py", "violations": [3]});
     let project = Project::with("", json!({ "test": test }));
     project.write("check.py", "def audit(:");
-    project.squall(255, "run campaign.yaml --provider simulated --seed 1");
+    let run = "run campaign.yaml --provider simulated --seed 1";
+    project.squall(255, run);
+    for command in ["[ 7 == 7 ]", "jqq"] {
+        project.write("check.py", &format!("import os; os.system('{command}'); raise SystemExit(3)"));
+        project.squall(2, run);
+    }
+    // The quoted error may be a helper's or the server's, and a pattern settles that.
+    for (pattern, code) in [("lost", 2), ("^NameError", 1)] {
+        let test =
+            json!({"workload": REQUEST, "finally": "/usr/bin/python3 -S check.py", "wrong_answer": pattern});
+        let project = Project::with("", json!({ "test": test }));
+        let case = "def test(self): self.assertEqual(1, 2, 'page:\\nNameError: lost')";
+        project.write(
+            "check.py",
+            &format!("import unittest\nclass Audit(unittest.TestCase):\n    {case}\nunittest.main()"),
+        );
+        project.squall(code, run);
+    }
 }
 
 pub fn a_hunt_passes_no_check_that_sometimes_has_an_error() {

@@ -135,7 +135,7 @@ fn counts_nothing(rules: &Rules, line: &str) -> bool {
         LazyLock::new(|| Regex::new(r"(^|[,;:(])\s*0 ([a-z]+ )?$").expect("a valid pattern"));
     // Only a plural says what is counted: `key=0` and `got 0` are parts of a wrong answer.
     static AFTER: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#"^\w*( [a-z]{3,}s)?["']?\s*[:=]?\s*\b0\s*($|[,;(){}/%|]|of |\w+[:=]|[a-z]{3,}s\b)"#)
+        Regex::new(r#"^\w*( [a-z]{3,}s)?["']?\s*[:=]?\s*\b0\s*($|[,;]\s*($|[^\d\s]|\d+ [a-z])|[(){}/%|]|of |\w+[:=]|[a-z]{3,}s\b)"#)
             .expect("a valid pattern")
     });
     let mut matches = rules.wrong_answers(line).peekable();
@@ -205,6 +205,7 @@ mod tests {
             "lost=0 sent=7",
             "7 sent, 0 orders lost",
             "0 lost",
+            "lost: 0, 7 sent",
             "lost 0 writes",
             r#"{"sent": 7, "lost": 0}"#,
             "lost: 0 (0.0%)",
@@ -223,6 +224,8 @@ mod tests {
             "LOST rows=0 want=1",
             "LOST: 0 vs 1",
             "lost: 10",
+            "LOST: 0, 7",
+            "lost ids: 0,7,12",
         ] {
             assert!(!counts_nothing(&rules, line), "{line}");
         }

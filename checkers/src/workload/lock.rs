@@ -109,7 +109,9 @@ impl Check for Exclusion {
                 let mut before: Option<Hold> = None;
                 for hold in &holds {
                     in_time(budget)?;
-                    if let Some(other) = before.filter(|b| hold.from.0 < b.until.0) {
+                    // With coarse times a release may overlap its own acquire, and then the whole hold may have come first.
+                    if let Some(other) = before.filter(|b| hold.from.0 < b.until.0 && b.from.0 < hold.until.0)
+                    {
                         longest = longest.max(other.until.1.min(hold.until.1).saturating_sub(hold.from.1));
                         found.add("two-holders", || two_holders(lock.key, &other, hold));
                     }

@@ -206,7 +206,10 @@ pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule, keye
         op.outcome != Outcome::Fail && (unseen || elements.contains(&of(i)))
     };
     let operations: Vec<u32> = object.indexes(history).filter(counts).collect();
-    let sentence = sentence.to_owned();
+    let sentence = match (found.shape, &found.operations[..]) {
+        ("unmatched-dequeue", &[taker]) => format!("{sentence} #{taker} removed {}.", of(taker)),
+        _ => sentence.to_owned(),
+    };
     let is_unseen =
         |&i: &u32| history.op(i as usize).outcome == Outcome::Info && !puts(history.op(i as usize).f);
     if is_short || !operations.iter().any(is_unseen) {

@@ -207,6 +207,10 @@ impl<'a> Judge<'a> {
                 }
             }
         }
+        // In somebody else's history, an operation that the model lacks may have changed any key.
+        if misfit.is_some() && self.history.run.is_none() {
+            (verdict.anomalies, verdict.certificate) = (Vec::new(), None);
+        }
         if !verdict.anomalies.is_empty() {
             verdict.valid = Valid::No;
         } else if misfit.is_some() {

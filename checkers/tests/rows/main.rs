@@ -58,7 +58,7 @@ fn written(step: &Step, is_answer: bool) -> Value {
         Step::Get(key, seen) => list(&["r".into(), (*key).into(), seen.filter(|_| is_answer).into()]),
         Step::Has(key) => {
             let found = Value::map(vec![("found".into(), true.into())]);
-            list(&["delete".into(), (*key).into(), if is_answer { found } else { Value::Nil }])
+            list(&["delete".into(), (*key).into(), found])
         }
         Step::List(keys) => {
             let keys = Value::list(Vec::from_iter(keys.iter().map(|&key| key.into())));

@@ -109,9 +109,10 @@ impl Twin<'_> {
                 _ => {}
             }
         }
-        let steps = 0..txn.steps.len();
+        // Without an answer, only the rows that it needs are known.
+        let steps = (0..txn.steps.len())
+            .filter(|&at| txn.ended == Ended::Ok || matches!(txn.steps[at], Step::Has(_)));
         match self.model {
-            _ if txn.ended == Ended::Unknown => true,
             "read-committed" => steps.into_iter().all(|at| by_rows(txn, at, states, states)),
             "repeatable-read" => steps.into_iter().all(|at| by_rows(txn, at, &states[newest..], states)),
             "monotonic-snapshot-read" => {

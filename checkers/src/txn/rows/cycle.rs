@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use serde_json::{Map, json};
 
-use super::part::restricted;
+use super::part::with_sources;
 use super::rules::{Fresh, Rules, Shape};
 use super::search::{Moment, Outcome, Patience, search};
 use super::table::{ABSENT, Demand, Read, Seen, Table, Wanted};
@@ -40,7 +40,7 @@ impl Edge<'_> {
 
 /// The anomaly of `members`, which have no order under these rules.
 pub(crate) fn explain(check: &str, table: &Table, members: &[u32], rules: Rules, budget: &Budget) -> Anomaly {
-    let part = restricted(table, members, rules);
+    let part = with_sources(table, members, rules);
     let all = || part.txns.iter().map(|txn| txn.index).collect::<Vec<u32>>();
     if let Some((kind, text)) = unexplained(&part) {
         return Finding::new(all(), text).anomaly(check, kind);

@@ -15,6 +15,7 @@ pub(super) fn why(entries: &[Entry<'_>], table: &Table) -> Option<String> {
     foreign_bound(table)
         .or_else(|| marked_bound(table))
         .or_else(|| empty_range(entries))
+        .or_else(|| unrelated_bounds(entries, table))
         .or_else(|| other_order(entries))
         .or_else(|| other_bound(entries))
 }
@@ -55,6 +56,17 @@ fn marked_bound(table: &Table) -> Option<String> {
     (2 * marked.len() >= bounds.len().max(1) && !table.names.keys.iter().any(|key| is_marked(&key))).then(|| {
    format!("a range has the bound {}, but no key has such a mark; write a map of from, after, to, through or prefix with plain keys", marked[0])
  })
+}
+
+/// Bounds that are patterns or encoded miss all keys, so a store that returns nothing would pass.
+fn unrelated_bounds(entries: &[Entry<'_>], table: &Table) -> Option<String> {
+    // Fewer ranges may all miss by chance.
+    const RANGES_MIN: usize = 10;
+    let bounded = || ranges(entries).filter(|(_, range, _)| range.bounds().any(|it| it.as_str().is_some()));
+    let ((index, range, _), key) = (bounded().nth(RANGES_MIN - 1)?, table.names.keys.first()?);
+    bounded().all(|(_, range, rows)| rows.is_empty() && range.among(&table.names.keys).is_empty()).then(|| {
+format!("no range holds a key of the history: operation #{index} asks for {range}, but keys are like {key}; write bounds as the keys are written")
+})
 }
 
 /// A client that draws its bounds may get two equal ones now and then.

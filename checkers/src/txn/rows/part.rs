@@ -13,6 +13,25 @@ const ATTEMPTS: usize = 300;
 
 /// The table of `members`, which are ascending positions.
 pub(super) fn restricted(table: &Table, members: &[u32], rules: Rules) -> Table {
+    with_demands(table, members, rules, |_, _| true)
+}
+
+/// The same without the demands whose writers are all outside. [`smallest`] has added the writer of one, and the others would seem invented.
+pub(super) fn with_sources(table: &Table, members: &[u32], rules: Rules) -> Table {
+    with_demands(table, members, rules, |reader, demand| {
+        let mut writers = table.writers(reader, demand).peekable();
+        table.is_initial(demand)
+            || writers.peek().is_none()
+            || writers.any(|it| members.binary_search(&it).is_ok())
+    })
+}
+
+fn with_demands(
+    table: &Table,
+    members: &[u32],
+    rules: Rules,
+    is_wanted: impl Fn(u32, Demand) -> bool,
+) -> Table {
     let is_member = |t: u32| members.binary_search(&t).is_ok();
     let mut written: Vec<u32> =
         members.iter().flat_map(|&t| &table.writes[t as usize]).map(|it| it.0).collect();
@@ -20,7 +39,7 @@ pub(super) fn restricted(table: &Table, members: &[u32], rules: Rules) -> Table 
     let is_kept = |reader: u32, demand: Demand| {
         let is_touched = written.binary_search(&demand.key).is_ok() || !table.is_initial(demand);
         let is_fresh = rules.fresh == Fresh::All;
-        is_touched && {
+        is_touched && is_wanted(reader, demand) && {
             let sources =
                 Sources::among(table, reader, demand, Time::of(rules.realtime && is_fresh), is_member);
             table.writers(reader, demand).all(|writer| is_member(writer) || !sources.is_in_time(writer))

@@ -325,8 +325,13 @@ impl Reader {
             let (name, rest) = parts(step).ok_or_else(foreign)?;
             match (name, rest) {
                 ("w" | "write" | "put" | "insert", [key, value]) => all.push(Step::Write(key.clone(), value)),
-                // A transaction without an answer has no results, whatever its recorder has left there.
-                ("delete", [key, answer]) if is_answered => all.extend(self.deletion(key, answer)?),
+                // A transaction without an answer has no results, whatever its recorder has left there. But no default
+                // says that a row was found, so that is its condition.
+                ("delete", [key, answer])
+                    if is_answered || answer.as_map() == Some(&[("found".into(), true.into())]) =>
+                {
+                    all.extend(self.deletion(key, answer)?)
+                }
                 ("delete", [key] | [key, _]) => all.extend(self.deletion(key, NIL)?),
                 ("delete-range", [range, answer]) if is_answered => {
                     all.extend(self.clearing(self.range(range)?, answer)?)

@@ -336,7 +336,9 @@ fn steps(op: &Op<'_>) -> Option<Vec<Act>> {
     let mut acts = Vec::new();
     for step in if is_answered { op.output } else { op.input }.as_list()? {
         let (name, rest) = named(step)?;
-        let answer = rest.get(1).filter(|_| op.outcome == Outcome::Ok).unwrap_or(&Value::Nil);
+        let is_condition = |it: &Value| name == "delete" && it.to_string() == r#"{"found":true}"#;
+        let answer =
+            rest.get(1).filter(|it| op.outcome == Outcome::Ok || is_condition(it)).unwrap_or(&Value::Nil);
         if name.starts_with("delete") {
             let first = rest.first()?;
             acts.extend(if name == "delete" {

@@ -53,6 +53,8 @@ pub(crate) enum Field {
     Rebalances,
     /// Its place in the order of commits, as the database tells it.
     Commit,
+    /// A field that is otherwise skipped, read to see what it holds.
+    Kept,
     /// For people, or for other tools.
     Beside,
     /// An unknown name with a unit of time. It is for people, unless the operation lacks its end.
@@ -100,6 +102,7 @@ pub(crate) fn canonical(name: &str) -> Field {
         "error" => Field::Error,
         "meta" => Field::Meta,
         "index" | "node" => Field::Beside,
+        crate::clues::KEPT => Field::Kept,
         "squall/session" => Field::Session,
         "squall/initial" => Field::Initial,
         _ => Field::Unknown,
@@ -170,6 +173,11 @@ fn unit(name: &str) -> (&str, u64) {
     ];
     let found = UNITS.iter().find_map(|(unit, nanos)| Some((name.strip_suffix(unit)?, *nanos)));
     found.unwrap_or((name, 1))
+}
+
+pub(crate) fn has_unit(name: &str) -> bool {
+    let plain = snake_case(name);
+    unit(&plain).0 != plain
 }
 
 fn synonym(name: &str) -> Field {

@@ -10,6 +10,7 @@ mod ends;
 mod events;
 mod raw;
 mod ticks;
+mod ties;
 
 use std::sync::Arc;
 
@@ -126,6 +127,7 @@ pub struct History {
     // The value that its file had for a missing row, which is nil here.
     pub(crate) absent: Option<Value>,
     pub(crate) told: crate::reply::Told,
+    pub(crate) clues: crate::clues::Clues,
     /// The log's header; `None` for imported histories.
     pub run: Option<Box<RunHeader>>,
     /// Processes, in the order in which they were opened.

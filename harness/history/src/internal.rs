@@ -1,12 +1,13 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
+pub use crate::clues::{Clues, KEPT};
 pub use crate::float::refuse_rounded_integers;
 pub use crate::import::answers::{
-    answer_values, is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent,
+    answer_values, is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent, names_outage,
 };
 pub use crate::names::is_swap;
 pub use crate::notation::Notation;
-pub use crate::reply::{DECLINED, MISSED, UNMATCHED};
+pub use crate::reply::{CREATED, DECLINED, MISSED, UNMATCHED};
 pub use crate::runlog::append::{LogEnd, read_log_to_end};
 
 /// Whether the file of a history said of a read that there was no row, and not just that the value was nil.
@@ -26,15 +27,69 @@ pub fn unanswered(history: &crate::History, indices: &[usize]) -> crate::History
     copy
 }
 
-/// A copy in which these failed or unanswered operations have this answer. For the latter, the starts must be in order.
+/// A copy in which these completed operations had no effect.
+pub fn failed(history: &crate::History, indices: &[usize]) -> crate::History {
+    let mut copy = answered(history, indices, &crate::Value::Nil);
+    indices.iter().for_each(|&index| copy.set_failed(index));
+    copy
+}
+
+/// A copy in which these operations have this answer. If one had no end, it takes no time.
 pub fn answered(history: &crate::History, indices: &[usize], answer: &crate::Value) -> crate::History {
     let mut copy = history.clone();
-    indices.iter().for_each(|&index| copy.set_answered(index, answer.clone()));
+    for &index in indices {
+        copy.set_answered(index, answer.clone());
+        if history.op(index).end == u64::MAX {
+            copy.set_time(index, true, 0);
+        }
+    }
     // An operation with an unknown outcome has no rank for its end.
     if indices.iter().any(|&index| history.op(index).outcome == crate::Outcome::Info) {
         copy.order_by_time();
     }
     copy
+}
+
+/// A copy in which `new` has replaced the key, argument and answer of some operations.
+pub fn with_values(
+    history: &crate::History,
+    new: impl Fn(&crate::Op<'_>) -> Option<[crate::Value; 3]>,
+) -> crate::History {
+    let mut copy = history.clone();
+    for op in history.ops() {
+        let (Some([key, input, output]), index) = (new(&op), op.index as usize) else { continue };
+        copy.set_key(index, key);
+        copy.set_input(index, input);
+        copy.set_output(index, if op.outcome == crate::Outcome::Ok { output } else { crate::Value::Nil });
+    }
+    copy
+}
+
+/// Gives each operation a process of its own.
+pub fn without_sessions(mut history: crate::History) -> crate::History {
+    (0..history.len()).for_each(|index| history.set_process(index, index as u32));
+    history
+}
+
+/// A copy in which events with equal times keep the order of their operations if their process is `ordered`.
+pub fn with_ordered_ties(
+    history: &crate::History,
+    ordered: impl Fn(crate::ProcessId) -> bool,
+) -> crate::History {
+    let mut copy = history.clone();
+    copy.order_ties(ordered);
+    copy
+}
+
+/// What reading the file of a history has left out or assumed.
+pub fn clues(history: &crate::History) -> &Clues {
+    &history.clues
+}
+
+/// Whether a field of this name may be the answer of its operation.
+pub fn may_name_output(name: &str) -> bool {
+    use crate::fields::Field;
+    matches!(crate::fields::field(name).0, Field::Output | Field::Unknown | Field::Old | Field::New)
 }
 
 /// A copy in which the `wanted` changes answer nothing of their own.

@@ -28,6 +28,7 @@
 //!   at the last watermark. So a log that is truncated at any byte never leads to a false violation.
 
 mod accesses;
+mod clues;
 mod entry;
 mod event;
 pub mod export;

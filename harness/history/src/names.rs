@@ -14,10 +14,19 @@ const TAKES: [&str; 3] = ["getdel", "get-and-delete", "get-and-remove"];
 /// The writes that only fill a missing row.
 const CONDITIONAL_PUTS: [&str; 5] = ["put-if-absent", "set-if-absent", "insert-if-absent", "setnx", "set-nx"];
 
+/// The writes that only replace a row.
+const UPDATES: [&str; 4] = ["put-if-present", "set-if-present", "setxx", "set-xx"];
+
 /// Names here, and those that mean the same elsewhere.
 const NAMES: [(&str, &[&str]); 13] = [
     ("read", &["get", "r", "load"]),
-    ("write", &["put", "set", "w", "store", SWAPS[0], SWAPS[1], SWAPS[2]]),
+    (
+        "write",
+        &[
+            "put", "set", "w", "store", SWAPS[0], SWAPS[1], SWAPS[2], UPDATES[0], UPDATES[1], UPDATES[2],
+            UPDATES[3],
+        ],
+    ),
     ("cas", &["compare-and-set", "compare-and-swap", "compare-exchange", "compare-and-exchange"]),
     ("delete", &["del", "remove", "erase", TAKES[0], TAKES[1], TAKES[2]]),
     ("scan", &SCANS),
@@ -60,6 +69,10 @@ pub(crate) fn meant(f: &str) -> Option<&'static str> {
 
 pub(crate) fn is_conditional_put(f: &str) -> bool {
     CONDITIONAL_PUTS.contains(&&*plain_name(f))
+}
+
+pub(crate) fn is_update(f: &str) -> bool {
+    UPDATES.contains(&&*plain_name(f))
 }
 
 /// Whether a function of a map is a delete that answers the removed value.

@@ -122,7 +122,8 @@ impl Notation {
     /// The status that the user has given to this word.
     #[inline]
     pub(crate) fn status_of(&self, word: &str) -> Option<&'static str> {
-        let (_, to) = self.statuses.iter().find(|(from, _)| from == word)?;
+        let exact = self.statuses.iter().find(|(from, _)| from == word);
+        let (_, to) = exact.or_else(|| self.statuses.iter().find(|(from, _)| fits(from, word)))?;
         STATUSES.into_iter().find(|status| status == to)
     }
 
@@ -152,8 +153,13 @@ impl Notation {
     /// An operation's error, or the code in it, with the status that the user has given to it.
     pub(crate) fn named_error<'a>(&self, error: &'a Value) -> Option<(&'a Value, &'static str)> {
         let named = |part: &'a Value| Some((part, self.status_of(&part.as_map_key())?));
-        // The 0 of curl and Maelstrom. Any other status of 0 is meant for answers.
-        let is_timeout = || *error == Value::Int(0) && self.status_of("0") == Some("info");
+        // The 0 of curl and Maelstrom, and the empty text of Python's `TimeoutError`. Any other status of these is meant for answers.
+        let is_timeout = || {
+            (*error == Value::Int(0) || error.as_str() == Some(""))
+                && self
+                    .status_of(&error.as_map_key())
+                    .is_some_and(|it| it == "info" || it != "ok" && error.as_str().is_some())
+        };
         let found = (self.has_statuses() && (is_error(error) || is_timeout()))
             .then(|| named(error).or_else(|| named(self.named_part(error)?)));
         found.flatten().filter(|(_, status)| *status != "invoke")
@@ -196,6 +202,16 @@ impl Notation {
         let last = code.or_else(|| text.trim_end_matches('.').rsplit([':', '.']).next()).unwrap_or(text);
         WHOLE.contains(&&*plain(text)) || ENDS.contains(&&*plain(last))
     }
+}
+
+/// Whether a text fits a pattern in which each `*` stands for anything. Errors often quote their key.
+fn fits(pattern: &str, text: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('*').filter(|_| pattern.len() > 1) else { return false };
+    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = text.strip_prefix(start).and_then(|it| it.strip_suffix(end));
+    inner
+        .and_then(|inner| middle.split('*').try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)))
+        .is_some()
 }
 
 #[cfg(test)]

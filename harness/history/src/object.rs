@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use crate::fields::{self, Field};
 use crate::json::Json;
-use crate::names::{is_take, meant};
+use crate::names::meant;
 use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
 use crate::scan::{Stop, text};
 use crate::{Meta, Value, times};
@@ -51,6 +51,8 @@ pub(crate) struct Object<'a> {
     /// Whether it says that it has no end.
     pub endless: bool,
     pub duration: Option<u64>,
+    /// The name of that field, and its unit if it has one.
+    pub duration_name: Option<(Cow<'a, str>, Option<u64>)>,
     pub entries: Option<u64>,
     pub key: Option<Value>,
     pub value: Option<Value>,
@@ -68,12 +70,19 @@ pub(crate) struct Object<'a> {
     pub rebalances: Option<Value>,
     /// The number or name that a call shares with its return, if the event is called so.
     pub call: Option<Value>,
+    /// Whether its status or code is HTTP's 201.
+    pub is_created: bool,
+    /// Whether its time or start says which unit it has.
+    pub has_unit: bool,
+    pub has_stamp: bool,
     /// Whether it is a return.
     pub has_returned: bool,
     /// An answer that was taken for how the operation ended.
     pub ended_as: Option<String>,
     /// Fields under alternative names, used if the standard field is missing.
     pub other: Others<'a>,
+    /// The fields that are taken to be for people.
+    pub skipped: Vec<Cow<'a, str>>,
     /// Unrecognized field names.
     pub unknown: Vec<String>,
     /// An unrecognized name with a unit of time.
@@ -92,6 +101,8 @@ pub(crate) struct Others<'a> {
     pub old: Option<Value>,
     pub new: Option<Value>,
     pub client: Option<Actor<'a>>,
+    /// The process of the operating system, which may have several clients.
+    pub pid: Option<Actor<'a>>,
     pub function: Option<String>,
     pub stamp: Option<u64>,
     /// When it was called.
@@ -111,6 +122,7 @@ pub(crate) fn read<'a, 'v>(
     json.expect(b'{', "`{`: one object per line")?;
     let mut o = Object { from: json.cursor.at - 1, ..Object::default() };
     let notation = if let Spelling::Any(notation) = spelling { notation } else { &USUAL };
+    let mut kept = None;
     let mut first = true;
     while json.another(&mut first, b'}')? {
         let name = json.name()?;
@@ -118,8 +130,20 @@ pub(crate) fn read<'a, 'v>(
             Spelling::Log => (fields::canonical(&name), 1),
             Spelling::Any(_) => notation.field(&name),
         };
+        if matches!(
+            (spelling, field),
+            (Spelling::Any(_), Field::Beside | Field::Id | Field::Meta | Field::Measurement)
+        ) {
+            o.skipped.push(name.clone());
+        }
+        if matches!(field, Field::Start | Field::Time | Field::Stamp | Field::Call) {
+            let name = notation.name(&name);
+            o.has_stamp |= field == Field::Stamp;
+            o.has_unit |= json.peek()? == b'"' || !matches!(name, "start" | "time") && fields::has_unit(name);
+        }
         match field {
-            Field::Type if !notation.is_usual() && json.peek()?.is_ascii_digit() => {
+            Field::Kept => kept = Some(json.value(None)?),
+            Field::Type if !notation.is_usual() && matches!(json.peek()?, b'0'..=b'9' | b't' | b'f') => {
                 o.other.status = Some(notation.status(json.value(None)?));
             }
             Field::Type => {
@@ -145,6 +169,8 @@ pub(crate) fn read<'a, 'v>(
                 o.endless = o.end.is_none();
             }
             Field::Duration => {
+                o.duration_name =
+                    Some((name.clone(), fields::has_unit(notation.name(&name)).then_some(nanos)));
                 o.duration = time(json, nanos, "a non-negative whole number of nanoseconds as `duration`")?
             }
             // Only marks count entries; elsewhere the name is free.
@@ -188,7 +214,13 @@ pub(crate) fn read<'a, 'v>(
             Field::Initial => o.initial = json.value(None)?.as_bool() == Some(true),
             Field::Commit => o.commit = revision(&json.value(None)?),
             Field::Rebalances => o.rebalances = Some(json.value(None)?),
-            Field::Status => o.other.status = Some(notation.status(json.value(None)?)),
+            Field::Status => {
+                let status = json.value(None)?;
+                o.is_created |= ["201", "created", "inserted"]
+                    .iter()
+                    .any(|it| status.as_map_key().eq_ignore_ascii_case(it));
+                o.other.status = Some(notation.status(status));
+            }
             Field::Found if !matches!(json.peek()?, b'[' | b'{' | b'n') => {
                 let word = json.value(None)?.as_map_key().to_ascii_lowercase();
                 match word.as_str() {
@@ -203,14 +235,17 @@ pub(crate) fn read<'a, 'v>(
             Field::Code => o.other.codes.extend(errors::code(&name, json.value(None)?)),
             Field::Old => o.other.old = Some(json.value(None)?),
             Field::New => o.other.new = Some(json.value(None)?),
+            Field::Client if name.eq_ignore_ascii_case("pid") => o.other.pid = actor(json)?,
             Field::Client if o.other.client.is_none() => o.other.client = actor(json)?,
             Field::Function if json.peek()? == b'"' => o.other.function = Some(json.string()?.into_owned()),
             Field::Stamp if json.peek()?.is_ascii_digit() => {
                 o.other.stamp = time(json, nanos, "a non-negative whole number of nanoseconds as a time")?;
             }
-            Field::Stamp if json.peek()? == b'"' => o.other.stamp = times::instant(&json.string()?),
+            Field::Stamp if json.peek()? == b'"' => o.other.stamp = times::stamp(&json.string()?, nanos),
+            // A previous value that is always null says that no row was ever there.
             Field::Function | Field::Found | Field::Unknown
-                if matches!(spelling, Spelling::Any(_)) && json.peek()? != b'n' =>
+                if matches!(spelling, Spelling::Any(_))
+                    && (json.peek()? != b'n' || name.starts_with("prev")) =>
             {
                 let list = json.skip()?.strip_prefix(b"[");
                 if list.is_some_and(|items| items.trim_ascii_start().starts_with(b"{")) {
@@ -230,6 +265,7 @@ pub(crate) fn read<'a, 'v>(
             | Field::Unknown => drop(json.skip()?),
         }
     }
+    crate::clues::keep(&mut o.meta, kept);
     o.to = json.cursor.at;
     Ok(o)
 }
@@ -330,10 +366,8 @@ impl Object<'_> {
             let is_empty =
                 |f: &str| meant(f) == Some("dequeue") && word == Some(NOT_FOUND) && notation.has_statuses();
             match f.filter(|f| !found && crate::reply::of_absence(f).is_none() && !is_empty(f)) {
-                Some(f) => {
-                    self.error =
-                        self.error.take().or((is_take(f) || matches!(meant(f), Some("cas" | "write")))
-                            .then(|| NOT_FOUND.into()));
+                Some(_) => {
+                    self.error = Some(NOT_FOUND.into());
                     others.status = Some("fail".into());
                 }
                 None if found => (self.found, others.status) = (Some(true), Some("ok".into())),
@@ -364,7 +398,12 @@ impl Object<'_> {
                 }
             }
         }
-        self.process = self.process.take().or(others.client);
+        self.process = self.process.take().or_else(|| match (others.pid, others.client) {
+            (Some(pid), Some(thread)) if thread != Actor::Name("nemesis".into()) => {
+                Some(Actor::Name(format!("{pid:?} {thread:?}").into()))
+            }
+            (pid, client) => client.or(pid),
+        });
         self.f = self.f.take().or(others.function.map(Cow::Owned));
         self.time = self.time.or(others.stamp);
         match (others.called, others.answer) {
@@ -385,7 +424,9 @@ impl Object<'_> {
             self.endless = true;
             self.kind.take_if(|kind| fields::kind(kind) == Some("ok"));
         }
-        self.settle_error(&others.codes, notation)
+        self.settle_error(&others.codes, notation)?;
+        self.mark_created(&others.codes);
+        Ok(())
     }
 }
 

@@ -8,7 +8,7 @@ use rustc_hash::FxHashSet;
 
 use crate::fields::Field;
 use crate::import::ImportError;
-use crate::names::{is_conditional_put, is_exists, is_ranged, is_swap, is_take, meant};
+use crate::names::{is_conditional_put, is_exists, is_ranged, is_swap, is_take, is_update, meant};
 use crate::notation::{IGNORED, MISMATCH, NOT_FOUND, Notation};
 use crate::object::errors::{is_error, refuse_unclear};
 use crate::scan::Stop;
@@ -22,6 +22,9 @@ pub const DECLINED: &str = "declined";
 pub const MISSED: &str = "no such counter or set";
 /// That of a change that found no matching row.
 pub const UNMATCHED: &str = "matched nothing";
+
+/// The mark of a write whose code says that its row is new.
+pub const CREATED: &str = "none: 201 Created";
 
 /// What a reply may have beside the flag of a `cas`.
 const STAMPS: [&str; 5] = ["header", "revision", "rev", "version", "index"];
@@ -60,6 +63,11 @@ pub(crate) fn removed(value: Value) -> Value {
 /// The answer of a delete that has found a row, with a value that may only be the default of its field.
 pub(crate) fn perhaps_removed(value: Value) -> Value {
     Value::map(vec![("found".into(), true.into()), ("value".into(), value)])
+}
+
+/// The answer of a `cas` that has not matched, with a value that may be the one that it found.
+pub(crate) fn mismatch_with(value: Value) -> Value {
+    Value::map(vec![(MISMATCH.into(), Value::list([value]))])
 }
 
 /// Whether this is what a typed language writes for a field that was not set.
@@ -237,6 +245,7 @@ impl Replies {
             (Some("read" | "dequeue"), true) if value.is_nil() => Stop::bad(at, "the value that was found"),
             (Some("read" | "dequeue"), false) => Ok(Value::Nil),
             (Some("write"), false) if is_unset(&value) => Ok(Value::Nil),
+            (Some("write"), true) if value.is_nil() => Ok(was_found(true)),
             (Some("delete"), _) if value.is_nil() || !found => Ok(was_found(found)),
             (Some("delete"), true) if is_unset(&value) || value == Value::Bool(true) => {
                 Ok(perhaps_removed(value))
@@ -264,7 +273,8 @@ impl Replies {
                 (_, Field::Found, Some(yes)) => parts.found = Some(yes),
                 (_, Field::Error, _) => {
                     let part = self.notation.named_part(part).unwrap_or(part);
-                    let is_one = is_error(part) && self.notation.status_of(&part.as_map_key()) != Some("ok");
+                    let is_one = (is_error(part) || self.notation.named_error(part).is_some())
+                        && self.notation.status_of(&part.as_map_key()) != Some("ok");
                     (parts.error, parts.has_outcome) = (is_one.then_some(part), true)
                 }
                 _ if is_rows() && parts.value.is_some() && part.as_list().is_none_or(<[_]>::is_empty) => {}
@@ -343,7 +353,9 @@ impl Replies {
             ("cas", _) if value.is_some_and(|it| it.as_bool().is_none()) => {
                 Stop::bad(at, format!("either a flag or a value as the answer of `{f}`, not {output}"))
             }
-            ("write" | "insert" | "enqueue" | "acquire" | "release" | "transfer", false) if !is_swap(f) => {
+            ("write" | "insert" | "enqueue" | "acquire" | "release" | "transfer", false)
+                if !is_swap(f) && !is_update(f) =>
+            {
                 Ok(Value::Bool(false))
             }
             _ => Ok(output),
@@ -401,6 +413,7 @@ impl Replies {
         error.map_or(Ok(()), |error| refuse_unclear(Some(f), error, &self.notation, at))?;
         let is_present = found == Some(true) || value.is_some_and(|it| !it.is_nil() && is_unset(it));
         self.tells_presence.set(self.tells_presence.get() || is_present && meant(f) == Some("read"));
+        let has_value = value.is_some_and(|it| it.as_bool().is_none());
         let value = value.cloned().unwrap_or_default();
         self.tell(|told| told.has_successes |= meant(f) != Some("cas") && succeeded == Some(true));
         Ok(match (other, succeeded) {
@@ -413,7 +426,17 @@ impl Replies {
             _ if error.is_some() => error.and_then(|error| self.of_error(f, &error.as_map_key())),
             // Beside a flag of its own, `ok` is about the request.
             (_, Some(true)) if meant(f) == Some("cas") && value.as_bool().is_some() => Some(value),
+            (_, Some(false)) if meant(f) == Some("cas") && has_value => Some(mismatch_with(value)),
             (_, Some(matched)) if meant(f) == Some("cas") => Some(Value::Bool(matched)),
+            (_, Some(false))
+                if is_update(f) && matches!(self.notation.status_of("false"), Some("info" | "fail")) =>
+            {
+                None
+            }
+            (_, Some(done)) if is_update(f) => {
+                Some(if value.is_nil() || !done { Value::Bool(done) } else { value })
+            }
+            (_, Some(true)) if all.len() == 1 && meant(f) == Some("delete") => Some(own_flag(true)),
             (_, Some(false)) if found != Some(false) || self.told.get().has_successes => None,
             _ if meant(f).is_some_and(|f| f.ends_with("scan")) && value.is_nil() => Some(Value::list([])),
             _ => Some(found.map_or(Ok(value.clone()), |found| self.with_found(f, value, found, at))?),
@@ -466,6 +489,7 @@ impl Replies {
             }
             (Some("cas"), Some(NOT_FOUND)) if !is_conditional_put(f) => return Some(NOT_FOUND.into()),
             (Some("cas"), Some(MISMATCH)) => return Some(MISMATCH.into()),
+            (_, Some(NOT_FOUND | MISMATCH)) if is_update(f) => return Some(false.into()),
             _ => {}
         }
         let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;

@@ -3,6 +3,10 @@
 /// The nanoseconds of `12.5` units, if it is such a number.
 pub(crate) fn decimal(text: &str, unit: u64) -> Option<u64> {
     const BILLION: u128 = 1_000_000_000;
+    // Python writes a short duration as `9.2e-05`.
+    if text.contains("e-") {
+        return decimal(&format!("{:.9}", text.parse::<f64>().ok()?), unit);
+    }
     let (whole, fraction) = text.split_once('.')?;
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
     if !digits(whole) || !digits(fraction) {
@@ -36,6 +40,16 @@ pub(crate) fn instant(text: &str) -> Option<u64> {
     let fraction = decimal(&format!("0.{fraction}"), 1_000_000_000)?;
     let nanos = u64::try_from(seconds).ok()?.checked_mul(1_000_000_000)?.checked_add(fraction)?;
     fits.then_some(nanos)
+}
+
+/// The nanoseconds of a text that is a date, a time of day or a number of units.
+pub(crate) fn stamp(text: &str, unit: u64) -> Option<u64> {
+    let number = || text.parse::<u64>().ok()?.checked_mul(unit);
+    let fraction = || decimal(text, if unit == 1 { 1_000_000_000 } else { unit });
+    instant(&text.replace('/', "-"))
+        .or_else(number)
+        .or_else(fraction)
+        .or_else(|| instant(&format!("1970-01-02T{text}")))
 }
 
 fn numbers(text: &str, between: char) -> Option<[i64; 3]> {

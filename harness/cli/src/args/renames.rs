@@ -11,6 +11,7 @@ use crate::check::Meaning;
 
 const ABSENT: &str = "absent";
 const LITERAL: &str = "literal";
+const IGNORE_FIELD: &str = "ignore_field";
 const ANSWERS: &str = "answers";
 const IGNORE_ANSWERS: &str = "ignore-answers";
 /// The flags that take pairs, each with its help.
@@ -34,6 +35,8 @@ pub(crate) struct Renames {
     pub meanings: Vec<Meaning>,
     /// The functions whose answers mean nothing.
     pub ignored: Vec<String>,
+    /// The fields that say nothing of the operations.
+    pub ignored_fields: Vec<String>,
     pub is_literal: bool,
 }
 
@@ -66,6 +69,16 @@ impl Renames {
         flag.help("The rows before the first operation, if answers have their values. Pass it to `check` too")
     }
 
+    /// The flags with which `export` leaves out what a verdict may depend on.
+    pub fn of_export() -> [Arg; 2] {
+        let field = Arg::new(IGNORE_FIELD).long("ignore-field").value_name("NAME").action(ArgAction::Append);
+        let literal = Arg::new(LITERAL).long(LITERAL).action(ArgAction::SetTrue);
+        [
+            field.help("A field that says nothing of the operations. Repeat for several"),
+            literal.help("Export the file as it is read, even if `check` might ask about another reading"),
+        ]
+    }
+
     /// The flags that only `check` has.
     pub fn of_check() -> [Arg; 3] {
         let list = |id: &'static str, name: &'static str| {
@@ -96,8 +109,10 @@ impl Renames {
             .ok()
             .flatten()
             .and_then(|text| serde_json::from_str(text).ok());
-        let notation = notation
-            .ignoring(given.try_get_many::<String>("ignore_field").ok().flatten().into_iter().flatten());
+        let ignored_fields = Vec::from_iter(
+            given.try_get_many::<String>(IGNORE_FIELD).ok().flatten().into_iter().flatten().cloned(),
+        );
+        let notation = notation.ignoring(ignored_fields.iter());
         let meanings =
             given.try_get_many::<Meaning>(ANSWERS).ok().flatten().into_iter().flatten().copied().collect();
         Ok(Renames {
@@ -112,6 +127,7 @@ impl Renames {
                 .flatten()
                 .cloned()
                 .collect(),
+            ignored_fields,
             is_literal: given.try_get_one(LITERAL).ok().flatten() == Some(&true),
         })
     }
@@ -143,7 +159,10 @@ fn status(text: &str) -> Result<(String, String), String> {
     let is_list = |from: &str| {
         ["=ok,", "=fail,", "=info,", "=not-found,", "=mismatch,"].iter().any(|pair| from.contains(pair))
     };
-    match text.rsplit_once('=').filter(|(from, _)| from.contains('=') && !is_list(from)) {
+    match text.rsplit_once('=').filter(|(from, _)| {
+        from.contains('=') && !is_list(from)
+            || matches!(text, "=info" | "=ok" | "=fail" | "=not-found" | "=mismatch")
+    }) {
         Some((from, to)) => Ok((from.to_owned(), to.trim().to_owned())),
         None => pair(text),
     }

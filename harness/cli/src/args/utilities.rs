@@ -186,7 +186,7 @@ pub struct CompletionsArgs {
 
 /// Flags of `export`.
 #[derive(Clone, Debug, Args)]
-#[command(args(super::Renames::flags()), arg(super::Renames::initial()))]
+#[command(args(super::Renames::flags()), arg(super::Renames::initial()), args(super::Renames::of_export()))]
 pub struct ExportArgs {
     /// The run's folder in the store, or a history in any format that `check` reads
     #[arg(value_name = "RUN")]

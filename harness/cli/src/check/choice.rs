@@ -141,8 +141,18 @@ impl Case<'_> {
         if let Some(why) = hints::misplaced_argument(&history, &by, verdict.valid) {
             return Err(why);
         }
-        doubts::settle(self, &by, (&history, &origins), &verdict)?;
-        if verdict.valid == Valid::No && history.run.is_none() {
+        if !doubts::settle(self, &by, (&history, &origins), &verdict)? {
+            let found = if verdict.valid == Valid::No {
+                "; --literal reports the violation that was found"
+            } else {
+                ""
+            };
+            let why = format!(
+                "the time limit was reached before other readings of the history were ruled out{found}"
+            );
+            return Ok((by, Verdict::unknown(&verdict.check, why)));
+        }
+        if verdict.valid == Valid::No && history.run.is_none() && !self.budget.is_stopped() {
             let is_valid = |other: &History| self.run(&by, other).is_ok_and(|it| it.valid == Valid::Yes);
             warnings.extend(
                 doubts::with_upper_bounds(&history).filter(is_valid).map(|_| hints::UPPER_BOUNDS.to_owned()),
@@ -344,7 +354,7 @@ impl Case<'_> {
                 Ok(verdict) => verdicts.push((reading, verdict)),
                 Err(why) => {
                     let of_cache = if history.function("add").is_some() {
-                        "; for the `add` of a cache, pass --function add=put-if-absent"
+                        "; for the `add` of a cache, pass --function add=put-if-absent, and for its `replace` =put-if-present"
                     } else {
                         ""
                     };

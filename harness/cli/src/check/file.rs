@@ -13,8 +13,9 @@ use super::answers::Meaning;
 use super::checker::By;
 use super::choice::Case;
 use super::command::{self, initial};
-use super::doubts::rereading;
 use super::limits::{Limits, PROCESS_LIMIT};
+use super::rereading::Rereading;
+use super::source::Source;
 use super::{etcd, folder, hints, read};
 use crate::args::{CheckArgs, Renames};
 use crate::timer::Timer;
@@ -33,8 +34,12 @@ pub(super) fn check_renamed(path: &Path, by: Option<&By>, args: &CheckArgs, rena
     if let Some(clients) = etcd::clients(path) {
         return check_etcd(path, &clients, args, renames).map_err(|e| unreadable(path, Problem::Refused(e)));
     }
-    match judge(path, by, args, renames, args.keyed.into()) {
-        Err(Problem::Ambiguous(error)) => either_way(path, by, args, renames, error),
+    let open = || Source::open(&folder::history_in(path)).map_err(|e| ImportError::Io(e).to_string());
+    let source = &folder::missing(path)
+        .map_or_else(open, Err)
+        .map_err(|why| unreadable(path, Problem::Refused(why)))?;
+    match judge((path, source), by, args, renames, args.keyed.into()) {
+        Err(Problem::Ambiguous(error)) => either_way((path, source), by, args, renames, error),
         other => other.map_err(|problem| unreadable(path, problem)),
     }
 }
@@ -70,13 +75,17 @@ pub(super) fn out_of_memory(path: &Path, by: Option<&By>) -> Answer {
 
 /// Checks an ambiguous history both with plain values and with `[key value]` tuples. Succeeds if the verdicts agree or
 /// only one interpretation can be checked.
-fn either_way(path: &Path, by: Option<&By>, args: &CheckArgs, renames: &Renames, error: String) -> Judged {
+fn either_way(
+    (path, source): (&Path, &Source),
+    by: Option<&By>,
+    args: &CheckArgs,
+    renames: &Renames,
+    error: String,
+) -> Judged {
     let refuse = || unreadable(path, Problem::Refused(error.clone()));
-    if path.as_os_str() == "-" {
-        return Err(refuse());
-    }
-    let plain = judge(path, by, args, renames, Keyed::No);
-    let tuples = judge(path, by, args, renames, Keyed::Yes);
+
+    let plain = judge((path, source), by, args, renames, Keyed::No);
+    let tuples = judge((path, source), by, args, renames, Keyed::Yes);
     let ((mut answer, certificate), why) = match (plain, tuples) {
         // As plain values, the answers of keyed writes are all wrong, and so show nothing.
         (Ok(plain), Ok(tuples))
@@ -125,15 +134,12 @@ fn unreadable(path: &Path, problem: Problem) -> Unreadable {
 }
 
 fn judge(
-    path: &Path,
+    (path, source): (&Path, &Source),
     by: Option<&By>,
     args: &CheckArgs,
     renames: &Renames,
     keyed: Keyed,
 ) -> Result<(Answer, Option<Certificate>), Problem> {
-    if let Some(missing) = folder::missing(path) {
-        return Err(Problem::Refused(missing));
-    }
     reset_peak();
     let budget = Budget::default();
     let _timer = Timer::start(&budget, args.time_limit);
@@ -143,7 +149,7 @@ fn judge(
         && args.version_order.is_none()
         && initial(args).is_ok_and(|it| it.as_map().is_none());
     let limits = Limits::new(&budget, args.memory_limit);
-    let read = read::read(path, &Options { keyed, clock_error }, renames, columns, &limits);
+    let read = read::read(source, &Options { keyed, clock_error }, renames, columns, &limits);
     if let Some(reason) = limits.reached() {
         return Ok(answer(
             path,
@@ -190,18 +196,16 @@ fn judge(
     };
     let has_judged_answers = renames.meanings.iter().any(|it| *it != Meaning::Nothing);
     let untested = read::untested(&history).filter(|_| !has_judged_answers);
-    let (chosen, has_silent_deletes) = (by, rereading::has_silent_deletes(&history));
-    let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
-    let again = |renames: &Renames| {
-        let read = read::read(path, &Options { keyed, clock_error }, renames, false, &limits);
-        read.ok().map(|it| it.imported.history)
+    let (chosen, rereading) = (by, Rereading::of(&history, case, renames));
+
+    let again = |renames: &Renames, least_error: u64| {
+        let options = Options { keyed, clock_error: clock_error.max(least_error) };
+        Some(read::read(source, &options, renames, false, &limits).ok()?.imported.history.general())
     };
-    match verdict.valid {
-        Valid::No => rereading::ignored_fields(case, &by, renames, again),
-        Valid::Yes if has_silent_deletes => rereading::omitted_flags(case, chosen, renames, again),
-        _ => Ok(()),
-    }
-    .map_err(Problem::Refused)?;
+    let judged = case.judge(by, history, &mut warnings);
+    let (by, verdict) =
+        judged.map_err(|why| Problem::Refused(rereading.remedy(chosen, &again).unwrap_or(why)))?;
+    let mut verdict = rereading.settle((chosen, &by), verdict, &again).map_err(Problem::Refused)?;
     let mut said = std::collections::HashSet::new();
     warnings.retain(|warning| said.insert(warning.clone()));
     if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {

@@ -21,7 +21,11 @@ mod limits;
 mod model_map;
 mod option_hints;
 mod read;
+#[cfg(test)]
+mod recorders;
 mod registered;
+mod rereading;
+mod source;
 mod workload;
 
 #[cfg(test)]
@@ -43,4 +47,7 @@ pub use checker::{By, MODELS, ModelEntry, Specification};
 pub use command::check;
 pub(crate) use command::check_renaming;
 pub(crate) use option_hints::hint as peer_hint;
+pub(crate) use read::not_understood;
+pub(crate) use rereading::lost_in_export;
+pub(crate) use source::Source;
 pub use workload::{Setting, WORKLOADS, WorkloadEntry};

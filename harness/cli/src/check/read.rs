@@ -1,21 +1,16 @@
 //! Reads a history within the limits, and refuses one that lacks what a check needs.
 
-use std::fs::File;
-use std::io;
-use std::path::Path;
-
 use squall_history::import::{FIELDS, Held, ImportError, Options, Reader, Recognized, UnknownField};
 use squall_history::{AccessKind, Op, Outcome, Value, plain_name, usual_name};
 
-use super::folder::history_in;
 use super::limits::Limits;
+use super::source::Source;
 use crate::args::Renames;
 use crate::suggest::{hint, nearest};
 
-/// Reads a file, a folder's history, or standard input as `-`. `columns`: whether the caller accepts a columnar
-/// history.
+/// `columns`: whether the caller accepts a columnar history.
 pub(super) fn read(
-    path: &Path,
+    source: &Source,
     options: &Options,
     renames: &Renames,
     columns: bool,
@@ -25,20 +20,11 @@ pub(super) fn read(
     let reader =
         Reader::new(options).renaming(renames.pairs()).with_notation(&renames.notation).guarded(&guard);
     let reader = if limits.remaining().threads > 1 { reader } else { reader.on_one_thread() };
-    if path.as_os_str() == "-" {
-        return reader.read(io::stdin().lock());
-    }
-    let file = history_in(path);
-    let size = file.metadata().ok().map(|found| found.len());
-    let open = || File::open(&file).map(|input| limits.counted(input, size)).map_err(ImportError::Io);
-    // A stream that cannot be rewound is read only once.
-    if columns
-        && file.is_file()
-        && let Some(read) = reader.read_columns(open()?)?
-    {
+    let open = || limits.counted(source.bytes(), source.size());
+    if columns && let Some(read) = reader.read_columns(open())? {
         return Ok(read);
     }
-    reader.read(open()?)
+    reader.read(open())
 }
 
 /// The error for a history that writes, but has no value at all. It has lost a field, and would pass any check.
@@ -105,7 +91,7 @@ pub(super) fn of_own_workload(history: &Held) -> Option<String> {
 }
 
 /// The error for the first unknown field that could hold data the check needs.
-pub(super) fn not_understood(unknown: &[UnknownField], ignored: &[String]) -> Option<String> {
+pub(crate) fn not_understood(unknown: &[UnknownField], ignored: &[String]) -> Option<String> {
     let matters =
         |f: &&UnknownField| !ignored.contains(&f.name) && (f.matters || nearest(&f.name, FIELDS).is_some());
     let UnknownField { name, line, .. } = unknown.iter().find(matters)?;

@@ -7,12 +7,13 @@ use std::path::Path;
 use clap::ValueEnum;
 use squall_engine::run::LOG_FILE;
 use squall_history::import::{self, Format};
-use squall_history::internal::is_empty_text_unclear;
+use squall_history::internal::{clues, is_empty_text_unclear, without_sessions};
 use squall_history::{History, export as forms};
 use squall_reports::Document;
 
 use super::unpack::unpack;
 use crate::args::{ExportArgs, Renames};
+use crate::check::{Source, lost_in_export, not_understood};
 use crate::output::{quietly, say};
 use crate::store::find_run;
 use crate::{Exit, Refused, store};
@@ -49,24 +50,35 @@ pub(crate) fn export_renaming(args: &ExportArgs, renames: &Renames) -> anyhow::R
     }
     let log = if args.run.is_dir() { find_run(&args.run)?.join(LOG_FILE) } else { args.run.clone() };
     let path = log.as_path();
-    let (options, notation) = (import::Options::default(), renames.notation.clone().or_literal());
-    let reader = import::Reader::new(&options).renaming(renames.pairs()).with_notation(&notation);
-    let read = File::open(path).map_err(import::ImportError::Io).and_then(|file| reader.read(file));
+    let renames = &renames.with_notation(renames.notation.clone().or_literal());
+    let refuse = |why: String| Refused(format!("{}: {why}", path.display()));
+    let source = Source::open(path).map_err(|e| refuse(import::ImportError::Io(e).to_string()))?;
+    let read = |renames: &Renames, clock_error| {
+        let options = import::Options { clock_error, ..import::Options::default() };
+        let reader = import::Reader::new(&options).renaming(renames.pairs()).with_notation(&renames.notation);
+        reader.read(source.bytes()).map(|it| it.imported)
+    };
     let import::Imported { history, format, warnings, unknown_fields, .. } =
-        read.map_err(|e| Refused(format!("{}: {e}", path.display())))?.imported;
-    if let Some(field) = unknown_fields.iter().find(|it| it.matters && args.to != To::Perfetto) {
-        let (line, name) = (field.line, &field.name);
-        say(&format!(
-            "warning: line {line}: the unknown field `{name}` is left out, so a verdict on the export may be wrong; name what it holds with --field {name}=FIELD"
-        ));
+        read(renames, 0).map_err(|e| refuse(e.to_string()))?;
+    let mut history = history.general();
+    if args.to != To::Perfetto && format != Format::RunLog && !renames.is_literal {
+        let again = |renames: &Renames, clock_error| Some(read(renames, clock_error).ok()?.history.general());
+        let loss = not_understood(&unknown_fields, &renames.ignored_fields)
+            .or_else(|| lost_in_export(&history, format, renames, &again));
+        loss.map_or(Ok(()), |why| Err(refuse(why)))?;
+        // A reader of the export would take assigned processes for sessions.
+        if clues(&history).has_assigned_processes
+            && history.ops().any(|op| op.process != history.op(0).process)
+        {
+            history = without_sessions(history);
+        }
     }
-    let history = history.general();
     if format != Format::RunLog
         && args.to != To::Perfetto
         && is_empty_text_unclear(&history, renames.notation.has_absent())
     {
         let why = "nobody writes \"\", and an export cannot keep whether it stands for a missing row; if it does, pass --absent '\"\"'";
-        return Err(Refused(format!("{}: {why}", path.display())).into());
+        return Err(refuse(why.to_owned()).into());
     }
     for warning in &warnings {
         say(&format!("warning: {warning}"));

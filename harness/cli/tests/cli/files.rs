@@ -138,3 +138,45 @@ fn a_compressed_history_that_is_too_large_is_unknown() {
         assert!(answer["reason"].as_str().unwrap().contains("memory limit"), "{answer}");
     }
 }
+
+#[test]
+fn a_pipe_an_archive_and_an_export_raise_the_questions_of_their_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let table = "f,value,message,start,end\nput,1,,0,1\nput,2,timed out,2,3\nget,1,,4,5\n";
+    fs::write(dir.path().join("h"), table).unwrap();
+    let shell = |line: &str| {
+        let mut command = Command::new("sh");
+        command.args(["-c", line, env!("CARGO_BIN_EXE_squall")]).current_dir(dir.path()).output().unwrap()
+    };
+    for line in
+        [r#"cat h | "$0" check -"#, r#"gzip <h >h.gz && "$0" check h.gz"#, r#""$0" export h --to edn"#]
+    {
+        let output = shell(line);
+        assert!(
+            code(&output) == 254 && stderr(&output).contains("--field message=error"),
+            "{line}: {}",
+            stderr(&output)
+        );
+    }
+    for (flags, expected) in [("--field message=error", 0), ("--ignore-field message", 1), ("--literal", 1)] {
+        assert_eq!(
+            code(&shell(&format!(r#""$0" export h --to edn {flags} | "$0" check -"#))),
+            expected,
+            "{flags}"
+        );
+    }
+}
+
+#[test]
+fn a_scan_with_several_stale_rows_has_not_invented_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let table = r#"process|f|key|input|output|start|end
+0|put|a|1||0|1
+0|put|b|2||2|3
+0|txn||[["w","a",3],["w","b",4]]|[["w","a",3],["w","b",4]]|4|5
+1|scan||["a","c"]|[["a",1],["b",2]]|6|7
+"#;
+    fs::write(dir.path().join("h"), table).unwrap();
+    let answer: Json = serde_json::from_str(stdout(&run(dir.path(), "check h --format json"))).unwrap();
+    assert_eq!(answer["anomalies"][0]["type"], "G-single-realtime", "{answer}");
+}

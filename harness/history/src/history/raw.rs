@@ -436,16 +436,28 @@ impl History {
         }
     }
 
-    /// The first operation that begins while another of its process is open, and that one. An `info` keeps no process busy.
-    pub(crate) fn overlap_in_a_process(&self) -> Option<(usize, usize)> {
+    /// Whether an operation begins exactly when the last one of its process ends. Fails with the first that begins earlier, and that
+    /// last one. An `info` keeps no process busy.
+    pub(crate) fn has_ties_in_a_process(&self) -> Result<bool, (usize, usize)> {
         let order = (!self.start.is_sorted()).then(|| self.by_start());
-        let mut last = Open::default();
-        (0..self.len()).map(|at| order.as_ref().map_or(at, |order| order[at] as usize)).find_map(|i| {
+        let (mut last, mut has_ties) = (Open::default(), false);
+        for i in (0..self.len()).map(|at| order.as_ref().map_or(at, |order| order[at] as usize)) {
             let before = last.get(self.process[i]).map(|before| before as usize);
             last.insert(self.process[i], i as u32);
-            Some(i)
-                .zip(before.filter(|&it| self.end[it] > self.start[i] && self.outcome[it] != Outcome::Info))
-        })
+            match before.filter(|&it| self.end[it] >= self.start[i] && self.outcome[it] != Outcome::Info) {
+                Some(open) if self.end[open] > self.start[i] => return Err((i, open)),
+                touched => has_ties |= touched.is_some(),
+            }
+        }
+        Ok(has_ties)
+    }
+
+    /// Sets the time of an invocation or a completion, which is never before its invocation. Ranks stay.
+    pub(crate) fn set_time(&mut self, index: usize, is_end: bool, time: u64) {
+        match is_end {
+            true => self.end[index] = time.max(self.start[index]),
+            false => self.start[index] = time,
+        }
     }
 
     /// The indexes of all operations, in the order of their starts.
@@ -497,7 +509,7 @@ impl History {
         [&self.key, &self.input, &self.output].into_iter().any(|values| has(values, &wanted))
     }
 
-    fn permute(&mut self, order: &[u32]) {
+    pub(super) fn permute(&mut self, order: &[u32]) {
         fn take<T: Default>(column: &mut Vec<T>, order: &[u32]) {
             if !column.is_empty() {
                 *column = order.iter().map(|&i| std::mem::take(&mut column[i as usize])).collect();

@@ -2,7 +2,7 @@
 //!
 //! The client of an event is optional there, and a return need not repeat its function.
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::Value;
 use crate::scan::Stop;
@@ -25,9 +25,18 @@ pub(crate) struct Calls {
     free: Vec<u32>,
     /// How many returns did not say that their call succeeded.
     pub unclear: u64,
+    /// Whether a call had no client, or one that works on several calls at a time.
+    pub lacks_clients: bool,
+    /// The clients that have begun a call before their last one returned.
+    busy: FxHashSet<u32>,
 }
 
 impl Calls {
+    pub fn note_client(&mut self, client: Option<u32>, is_idle: bool) {
+        self.lacks_clients |= client.is_none();
+        self.busy.extend(client.filter(|_| !is_idle));
+    }
+
     /// Returns the call's process: its `client`, if that is given and idle.
     pub fn begin(&mut self, id: Value, client: Option<u32>, f: &str, at: usize) -> Result<u32, Stop> {
         if self.open.contains_key(&id) {
@@ -46,6 +55,7 @@ impl Calls {
             return Stop::bad(at, format!("a call with the id {id} before its return"));
         };
         self.free.extend((call.process > SPARE).then_some(call.process));
+        self.lacks_clients |= self.busy.contains(&call.process);
         Ok(call)
     }
 }

@@ -88,11 +88,16 @@ pub(super) fn fill_in(
             told().filter(|op| op.input.is_nil()).map(|op| (op.index, op.output.clone())).collect();
         // An increment may answer the sum, which never repeats.
         let most = || history.ops().filter(|op| op.f == "read").filter_map(|op| op.output.as_int()).max();
-        let is_counted =
-            || most().is_some_and(|most| late.last().is_some_and(|(_, last)| Some(most) <= last.as_int()));
+        let unanswered = history.ops_of(|it| it == f).filter(|op| op.outcome == Outcome::Info).count() as i64;
+        let is_counted = || {
+            most().is_some_and(|most| {
+                late.iter().any(|(_, sum)| Some(most.saturating_sub(unanswered)) <= sum.as_int())
+            })
+        };
         if history.function("add") == Some(f)
             && late.len() > 1
-            && late.is_sorted_by(|a, b| a.1 < b.1)
+            && late.iter().all(|(_, sum)| matches!(sum, Value::Int(0..)))
+            && 2 * late.windows(2).filter(|two| two[0].1 < two[1].1).count() >= late.len()
             && is_counted()
         {
             continue;

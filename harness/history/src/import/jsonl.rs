@@ -15,6 +15,9 @@ use crate::{EventKind, Outcome, Value};
 /// Types of lines that only a run's log has.
 pub(super) const LOG_ONLY: [&str; 6] = ["run", "mark", "process", "phase", "fault", "note"];
 
+const LACKS_START: &str =
+    "a `start` beside the end or duration of an operation; pass --field NAME=start for the field that has it";
+
 pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, ImportError> {
     let (mut list, mut pool) = (false, Pool::default());
     let unit = unit(window, &sink.replies.notation);
@@ -123,6 +126,7 @@ pub(super) fn next<'a, 'v>(
 
 fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     let at = o.from;
+    sink.builder.history_mut().clues.note(&o);
     o.settle(&sink.replies.notation)?;
     sink.words.note_outcome(o.ended_as.take());
     let kind = o.kind.as_deref().and_then(|word| sink.words.kind(word)).and_then(EventKind::of);
@@ -134,8 +138,14 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
             );
             return Stop::bad(at, what);
         }
+        if o.duration.is_some() {
+            return Stop::bad(at, LACKS_START);
+        }
         return Stop::bad(at, "an event with a `type` of invoke, ok, fail or info");
     };
+    if kind != EventKind::Invoke && o.end.or(o.duration).is_some() && sink.builder.history_mut().is_empty() {
+        return Stop::bad(at, LACKS_START);
+    }
     let written = o.f.clone().unwrap_or_default();
     o.settle_argument(sink.functions.meant(&written));
     let is_omitted = kind == EventKind::Ok && o.output.is_none() && o.value.is_none() && o.found.is_none();
@@ -186,6 +196,7 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
         (Some(call), _) => Some(call.process),
         (None, Some(id)) => {
             let idle = process.filter(|&process| sink.builder.open_input(process).is_none());
+            sink.calls.note_client(process, idle.is_some());
             Some(sink.calls.begin(id, idle, f, at)?)
         }
         (None, None) => process,

@@ -24,6 +24,7 @@ mod jepsen_log;
 mod jsonl;
 mod keyed;
 mod lines;
+mod omissions;
 mod packed;
 mod plain_line;
 mod reader;

@@ -7,11 +7,12 @@ use std::collections::BinaryHeap;
 use rustc_hash::FxHashMap;
 
 use super::calls::Calls;
-use super::completions::{Alone, fill_in, keep_partial};
+use super::completions::{Alone, fill_in, keep_error, keep_partial};
 use super::functions::Functions;
 use super::keyed::{Judge, Known, is_transaction};
 use super::window::Window;
 use super::{ImportError, Reader};
+
 use crate::fields::{self, UnknownField, Unknowns};
 use crate::names::{is_ranged, is_swap, meant};
 use crate::notation::Notation;
@@ -156,6 +157,10 @@ pub(crate) struct Sink {
     raced: u64,
     went_back: u64,
     clock_error: u64,
+    // Events whose times count although they decrease: the operation, whether it is its end, and the time.
+    earlier: Vec<(usize, bool, u64)>,
+    // The time of the last completion.
+    last_end: Option<u64>,
     // Where operations name no process: those that are open, and the processes that are free again.
     open: Vec<Unnamed>,
     free: BinaryHeap<Reverse<u32>>,
@@ -195,6 +200,8 @@ impl Sink {
             open: Vec::new(),
             free: BinaryHeap::new(),
             clock_error: options.clock_error,
+            earlier: Vec::new(),
+            last_end: None,
             sessions: Vec::new(),
             alone: Alone::default(),
             functions: Functions::new(reader.renames),
@@ -271,7 +278,18 @@ impl Sink {
             Some(process) => process,
             None => self.unnamed(kind, f, &value, at).map_err(|stop| window.error(stop))?,
         };
-        let time = self.time(time);
+        let (written, time) = (time, self.time(time));
+        match kind {
+            EventKind::Invoke => {
+                self.builder.history_mut().clues.lines_break_ties |=
+                    written.is_some() && written == self.last_end && self.clock_error == 0
+            }
+            _ => self.last_end = written,
+        }
+        if let Some(written) = written.filter(|&it| it < time && self.clock_error > 0) {
+            let open = self.builder.open_index(process).map(|it| it as usize);
+            self.earlier.push((open.unwrap_or(self.builder.history_mut().len()), open.is_some(), written));
+        }
         let mut event = RawEvent { kind, process, time, intended: time, f, key: Value::Nil, value, meta };
         keep_partial(&mut event);
         if usize::from(f) >= self.ranged.len() {
@@ -320,12 +338,30 @@ impl Sink {
         // An argument names several keys or an element, and then the error does not say what was missing.
         let asked = self.builder.open_input(event.process);
         let is_of_one_key = asked.is_some_and(|it| is_unset(it.as_pair().map_or(it, |(_, value)| value)));
+        // Some recorders put the reason for a failure where its value belongs.
+        let reason = event.value.as_str().filter(|it| {
+            (event.kind == EventKind::Fail || !self.is_of_jepsen)
+                && !it.is_empty()
+                && asked != Some(&event.value)
+        });
+        let has_argument = asked.is_some_and(|it| !it.is_nil());
+        let is_late_argument =
+            |f: &str| !has_argument && !matches!(meant(f), Some("read" | "dequeue" | "delete" | "cas"));
         let name = &self.builder.history_mut().functions()[usize::from(event.f)];
-        let error = event
-            .meta
-            .as_ref()
-            .and_then(|meta| meta.error.as_deref())
-            .filter(|_| is_of_one_key || is_swap(name) || is_ranged(name) || meant(name) == Some("cas"));
+        if reason.is_some() && !is_late_argument(name) {
+            keep_error(&mut event.meta, Some(&event.value));
+            if let Some((_, status)) =
+                self.replies.notation.named_error(&event.value).filter(|it| it.1 != "ok")
+            {
+                event.kind = if status == "info" { EventKind::Info } else { EventKind::Fail };
+            }
+        }
+        let error = event.meta.as_ref().and_then(|meta| meta.error.as_deref()).filter(|_| {
+            is_of_one_key
+                || is_swap(name)
+                || is_ranged(name)
+                || matches!(meant(name), Some("cas" | "dequeue"))
+        });
         if let Some(answer) = error.and_then(|error| self.replies.of_error(name, error)) {
             (event.kind, event.value) = (EventKind::Ok, answer);
         } else if event.kind == EventKind::Info
@@ -407,8 +443,9 @@ impl Sink {
             self.times = if time.is_some() { Given::Always } else { Given::Never };
         }
         match (self.times, time) {
+            (Given::Always, Some(time)) if time < self.last && self.clock_error > 0 => {}
             (Given::Always, Some(time)) if time < self.last && is_race(time, self.last) => self.raced += 1,
-            (Given::Always, Some(time)) if time < self.last && self.clock_error == 0 => self.went_back += 1,
+            (Given::Always, Some(time)) if time < self.last => self.went_back += 1,
             (Given::Always, Some(time)) => self.last = time,
             (Given::Always, None) => self.untimed += 1,
             (_, None) => self.last += 1,
@@ -551,7 +588,17 @@ impl Sink {
         history.told = Told { has_events: true, ..self.replies.finish(&history)? };
         history.nil_reads_may_be_unknown =
             nil_reads_may_be_unknown && !history.told.read_finds_none && !self.is_nil_seen;
-        self.warnings.extend(self.alone.finish(&mut history).map(str::to_owned));
+        let alone = self.alone.finish(&mut history);
+        self.warnings.extend(alone.map(str::to_owned));
+        if alone.is_none() {
+            // Jepsen's threads stamp their events a moment before they append them, so now and then two swap places.
+            let usual_races = if self.is_of_jepsen { history.len() as u64 / 10 } else { 0 };
+            history.clues.times_decrease = self.went_back > 0 || self.raced > usual_races;
+            history.clues.has_ties = !self.sessions.is_empty() && self.clock_error == 0;
+            history.clues.is_untimed = self.times == Given::Never;
+
+            history.clues.has_assigned_processes = self.calls.lacks_clients || self.processes == Given::Never;
+        }
         for (index, session) in self.sessions {
             history.set_process(index as usize, session);
         }
@@ -561,6 +608,24 @@ impl Sink {
         }
         fill_in(&mut history, self.late, self.is_of_jepsen)?;
         if self.clock_error > 0 {
+            for &(index, is_end, time) in &self.earlier {
+                let before = history.op(index).start;
+                if is_end && time < before {
+                    let line = history.line_of(index, true).map_or(0, u64::from);
+                    return Err(ImportError::Event {
+                        line,
+                        source: BadEvent::TimeBackwards { time, before },
+                    });
+                }
+                history.set_time(index, is_end, time);
+            }
+            if !self.earlier.is_empty()
+                && let Err((index, open)) = history.has_ties_in_a_process()
+            {
+                return Err(ImportError::Unclear(format!(
+                    "by their times, operations {open} and {index} of one process overlap; give each thread its own `process`"
+                )));
+            }
             history.widen(self.clock_error);
         }
         Ok(Finished {

@@ -8,20 +8,23 @@ use std::collections::BinaryHeap;
 
 use rustc_hash::FxHashMap;
 
+use super::answers::may_be_answer;
 use super::completions::{keep_commit, keep_error, require_arguments};
 use super::csv::plain::Row;
 use super::functions::Functions;
 use super::keyed::is_transaction;
+use super::omissions::Omissions;
 use super::sink::{Finished, Words};
 use super::window::Window;
 use super::{ImportError, Reader, jsonl};
 use crate::fields::Unknowns;
 use crate::json::Json;
 use crate::names::meant;
+use crate::notation::MISMATCH;
 use crate::object::errors::is_error;
 use crate::object::{Actor, Object};
 use crate::pool::Pool;
-use crate::reply::Replies;
+use crate::reply::{Replies, is_unset, mismatch_with};
 use crate::scan::Stop;
 use crate::{BadEvent, History, Outcome, RawOperation, Value};
 
@@ -39,6 +42,7 @@ pub(super) struct Spans {
     words: Words,
     // Number of operations with an error but no outcome.
     failed_somehow: u64,
+    omissions: Omissions,
     may_have_text: bool,
 }
 
@@ -125,6 +129,7 @@ impl Spans {
     /// The history. `unit` is the one in which its times were read.
     pub fn finish(mut self, unit: u64) -> Result<Finished, ImportError> {
         self.settle_processes()?;
+        self.omissions.settle(&mut self.history);
         self.words.check(&self.history)?;
         require_arguments(&self.history, &[])?;
         let is_of_lock = |f: &std::sync::Arc<str>| {
@@ -166,7 +171,9 @@ impl Spans {
 
     fn add(&mut self, mut o: Object<'_>) -> Result<(), Stop> {
         let at = o.from;
+        self.history.clues.note(&o);
         o.settle(&self.replies.notation)?;
+        let is_answer_an_outcome = o.ended_as.is_some();
         self.words.note_outcome(o.ended_as.take());
         let start = o.start.map_or_else(|| Stop::bad(at, "an operation with a `start`"), Ok)?;
         let kind = o.kind.as_deref().map(|word| self.words.kind(word).unwrap_or_default());
@@ -176,6 +183,35 @@ impl Spans {
         let absence = name
             .zip(error)
             .and_then(|(f, error)| self.replies.of_error(self.functions.meant(f), &error.as_map_key()));
+        let is_answer = |(f, error): &(&str, &Value)| {
+            self.replies.of_error(self.functions.meant(f), &error.as_map_key()).is_some()
+        };
+        if let Some((_, error)) = name.zip(o.error.as_ref()).filter(|it| o.end.is_none() && is_answer(it)) {
+            return Stop::bad(at, format!("an `end`, because the error {error} is an answer of the store"));
+        }
+        let has_found = |it: &Value| {
+            !is_unset(it)
+                && matches!(it, Value::Int(_) | Value::Str(_))
+                && Some(it.as_map_key()) != o.error.as_ref().map(Value::as_map_key)
+        };
+        let is_unnamed = |it: &&Value| {
+            absence.is_none()
+                && is_error(it)
+                && may_be_answer(&it.as_map_key())
+                && !self.replies.notation.names(it)
+        };
+        if let Some(error) = error.filter(is_unnamed)
+            && name.and_then(|f| meant(self.functions.meant(f))) == Some("cas")
+            && o.output.as_ref().is_some_and(has_found)
+        {
+            let word = error.as_map_key().replace('\'', r"'\''");
+            return Stop::bad(
+                at,
+                format!(
+                    "an outcome for a `cas` with an error and an answer (pass --status '{word}=mismatch', =fail or =info)"
+                ),
+            );
+        }
         let mut outcome = match (kind, o.end) {
             _ if absence.is_some() => Outcome::Ok,
             (None, Some(_)) if o.error.as_ref().is_some_and(is_error) => {
@@ -220,9 +256,15 @@ impl Spans {
         {
             self.replies.note_omission(self.functions.meant(f));
         }
+        let has_output = o.output.is_some();
+        let may_omit =
+            outcome == Outcome::Ok && absence.is_none() && o.found.is_none() && !is_answer_an_outcome;
         let is_scan =
             o.output.is_none() && matches!(meant(self.functions.meant(f)), Some("scan" | "reverse-scan"));
         let answer = match (absence, o.output.take()) {
+            (Some(no), Some(found)) if no.as_str() == Some(MISMATCH) && found.as_bool().is_none() => {
+                mismatch_with(found)
+            }
             (Some(absence), _) => absence,
             _ if outcome != Outcome::Ok => Value::Nil,
             // Go leaves out an empty list, and the range must not stand for it.
@@ -247,6 +289,9 @@ impl Spans {
             }
         };
         let f = self.functions.id(&mut self.history, f, at)?;
+        if may_omit {
+            self.omissions.note(f, self.history.len(), has_output, has_value);
+        }
         let mut meta = o.meta;
         keep_error(&mut meta, o.error.as_ref());
         keep_commit(&mut meta, o.commit);
@@ -285,7 +330,15 @@ impl Spans {
     /// may overlap.
     fn settle_processes(&mut self) -> Result<(), ImportError> {
         if self.actor != Some(Says::Nothing) {
-            let Some((index, other)) = self.history.overlap_in_a_process() else { return Ok(()) };
+            let ties = self.history.has_ties_in_a_process();
+            self.history.clues.has_ties = ties == Ok(true) && self.clock_error == 0;
+            let Err((index, other)) = ties else { return Ok(()) };
+            if let Some((name, _)) = &self.history.clues.duration {
+                return Err(ImportError::Unclear(format!(
+                    "operations {other} and {index} of one process overlap. If `{name}` has another unit than the start, name both units, as with \
+         --field {name}=duration_ms; if it is rounded, record the `end` instead; or give each thread its own `process`"
+                )));
+            }
             let (op, open) = (self.history.op(index), self.history.op(other).f.to_owned());
             let source = BadEvent::StillOpen { process: op.process, f: op.f.to_owned(), open };
             return Err(ImportError::Event {
@@ -306,6 +359,7 @@ impl Spans {
             let process = free.pop().map_or(working.len() as u32, |Reverse(lowest)| lowest);
             working.push(Reverse((end, process)));
             self.history.set_process(i, process);
+            self.history.clues.has_assigned_processes = true;
         }
         Ok(())
     }

@@ -152,9 +152,8 @@ fn stamps_that_race_keep_their_order() {
     let read_in_order = import(&other_clock).unwrap();
     assert_eq!(read_in_order.history.op(1).start, 1000);
     assert!(read_in_order.warnings[0].contains("the order of lines"), "{:?}", read_in_order.warnings);
-    let by_time =
-        read(other_clock.as_bytes(), &Options { clock_error: 1, ..Options::default() }).unwrap_err();
-    assert_eq!(by_time.to_string(), "line 2: time goes backwards: 985 ns after 1000 ns");
+    let by_time = read(other_clock.as_bytes(), &Options { clock_error: 1, ..Options::default() }).unwrap();
+    assert_eq!(Vec::from_iter(by_time.history.ops().map(|op| (op.process, op.start))), [(1, 984), (0, 999)]);
     let missing = import(&at([":time 1000", "", ":time 2000", ":time nil"])).unwrap();
     assert_eq!(missing.history.op(1).start, 1000);
     assert_eq!(missing.warnings, ["2 events have no time: the time of the previous event is used"]);

@@ -55,13 +55,18 @@ fn settle_floats(history: &mut History) -> Option<String> {
             if let Some(float) = scalar.as_float().map(|_| scalar.clone()).or_else(|| float_of(scalar)) {
                 written.insert(scalar.clone());
                 spellings.insert(float, scalar.clone());
+            } else if scalar.as_int().is_some() || scalar.as_str().is_some_and(|it| it.ends_with(".0")) {
+                written.insert(scalar.clone());
             }
         });
     }
     let twin = |value: &Value| {
         let twin = match value.as_float() {
             Some(_) => spellings.get(value).cloned(),
-            None => float_of(value).filter(|float| written.contains(float)),
+            // 4.0 is the integer 4.
+            None => float_of(value)
+                .or_else(|| as_number(&value.as_str()?.strip_suffix(".0")?.into()).map(Value::Int))
+                .filter(|float| written.contains(float)),
         };
         twin.filter(|_| !written.contains(value))
     };

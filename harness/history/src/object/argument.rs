@@ -120,7 +120,7 @@ impl Object<'_> {
             (Some(answer), Some(found)) if is_unjudged(f, &answer, found) => Stop::bad(
                 self.from,
                 format!(
-                    "`found` only for a read or a delete, not for `{f}`; pass --ignore-field if it says nothing"
+                    "`found` only for a read or a delete, not for `{f}`; record its answer as `output`, or pass --ignore-field if it says nothing"
                 ),
             ),
             // Beside an error, the flag is only its default.
@@ -136,7 +136,7 @@ fn is_unjudged(f: &str, answer: &Value, found: bool) -> bool {
     match meant(f).unwrap_or(f) {
         "cas" => answer.as_bool().is_none(),
         "write" | "insert" | "add" => found && !is_swap(f),
-        "delete-range" => found,
+        "delete-range" | "acquire" | "release" | "enqueue" | "transfer" => found,
         _ => false,
     }
 }

@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use super::Object;
 use crate::fields;
-use crate::names::{is_ranged, is_swap, is_take, meant};
+use crate::names::{is_exists, is_ranged, is_swap, is_take, meant};
 use crate::notation::{FOUND, MISMATCH, NOT_FOUND, Notation};
-use crate::reply::{CHANGES, of_absence};
+use crate::reply::{CHANGES, CREATED, is_unset, of_absence};
 use crate::scan::Stop;
 use crate::{Value, plain_name};
 
@@ -15,7 +15,11 @@ const STATUSES: &str = "=ok, =not-found, =mismatch, =fail or =info";
 impl Object<'_> {
     /// Gives the operation the status that the user has given to its error or code.
     pub(super) fn settle_error(&mut self, codes: &[Value], notation: &Notation) -> Result<(), Stop> {
-        self.keep_refusal();
+        self.keep_refusal(codes);
+        self.keep_consent();
+        if self.kind.is_none() && self.error.is_none() {
+            self.error = self.meta.as_ref().and_then(|meta| meta.error.as_deref()).map(Value::from);
+        }
         let noted = self
             .meta
             .as_ref()
@@ -54,15 +58,54 @@ impl Object<'_> {
         self.kind.as_deref().and_then(fields::status) == Some(wanted)
     }
 
-    /// Makes the `false` of a failed `cas` or delete its error, because it may be the store's answer.
-    fn keep_refusal(&mut self) {
-        let is_false =
-            self.error.is_none() && self.output.as_ref().or(self.value.as_ref()) == Some(&Value::Bool(false));
-        if is_false
-            && self.has_kind("fail")
-            && matches!(self.f.as_deref().and_then(meant), Some("cas" | "delete"))
+    /// Gives a failure without an error its code or answer as one, because that may be what the store has found.
+    fn keep_refusal(&mut self, codes: &[Value]) {
+        let is_failed = self.has_kind("fail");
+        if !is_failed && !self.has_kind("info") || self.error.as_ref().is_some_and(is_error) {
+            return;
+        }
+        let is_conditional = matches!(self.f.as_deref().and_then(meant), Some("cas" | "delete"))
+            || self.f.as_deref().is_some_and(is_exists);
+        let is_read = matches!(self.f.as_deref().and_then(meant), Some("read" | "dequeue"));
+        let is_own = |it: &&Value| !it.is_nil() && Some(*it) != self.input.as_ref().or(self.value.as_ref());
+        let answer = self.output.as_ref().filter(is_own).or(self
+            .value
+            .as_ref()
+            .filter(|it| it.as_bool() == Some(false) || is_read && it.as_str().is_some()));
+        let answer = answer.filter(|it| {
+            (is_failed || it.as_str().is_some() || it.as_map().is_some())
+                && it.as_list().is_none()
+                && (!is_unset(it) || is_conditional && it.as_str().is_none())
+        });
+        let is_lookup = self.f.as_deref().is_some_and(|f| of_absence(f).is_some());
+        let reason = (codes.iter().find(|it| is_error(it)).or(answer).map(|it| Value::str(it.as_map_key())))
+            .or_else(|| (is_failed && is_lookup && self.found == Some(false)).then(|| "found: false".into()))
+            .or_else(|| self.ended_as.as_deref().filter(|_| is_failed).map(Value::from));
+        self.error = reason.or(self.error.take());
+    }
+
+    /// Keeps an `OK` that was taken for the outcome as the answer too: Redis refuses a conditional change with null.
+    fn keep_consent(&mut self) {
+        let f = self.f.as_deref().filter(|f| !is_swap(f)).map(|f| meant(f).unwrap_or(f));
+        let has_value = self.value.as_ref().is_some_and(|it| !it.is_nil());
+        let may_refuse = match f {
+            Some("cas" | "write" | "insert" | "enqueue") => self.start.is_some() || !has_value,
+            Some("acquire") => !has_value,
+            _ => false,
+        };
+        if may_refuse && self.has_kind("ok") && self.output.is_none() {
+            self.output = self.ended_as.as_deref().map(Value::from);
+        }
+    }
+
+    /// Marks a write whose 201 stands beside another answer.
+    pub(super) fn mark_created(&mut self, codes: &[Value]) {
+        let is_created = self.is_created || codes.contains(&Value::Int(201));
+        if is_created
+            && self.output != Some(Value::Int(201))
+            && self.f.as_deref().is_none_or(|f| meant(f) == Some("write"))
         {
-            self.error = Some("false".into());
+            self.meta.get_or_insert_default().error.get_or_insert_with(|| CREATED.to_owned());
         }
     }
 
@@ -163,7 +206,10 @@ pub(crate) fn refuse_unclear(
     if notation.status_of(&text).is_none()
         && (is_blank || is_of_queue || f.is_none_or(has_misses) && may_be_absent(&text) && !is_known)
     {
-        let advice = format!("pass --status '{}'{STATUSES}", text.replace('\'', r"'\''"));
+        let advice = format!(
+            "pass --status '{}'{STATUSES}; =not-found if it says that there was no row or element",
+            text.replace('\'', r"'\''")
+        );
         return Stop::bad(at, format!("an error with a known meaning ({advice})"));
     }
     Ok(())

@@ -6,7 +6,7 @@
 use super::{CHANGES, DECLINABLE, Parts, is_unset, of_absence};
 use crate::Value;
 use crate::import::ImportError;
-use crate::names::{is_ranged, meant};
+use crate::names::{is_ranged, is_update, meant};
 use crate::notation::{NOT_FOUND, Notation};
 
 /// How a file has used the flag so far.
@@ -26,6 +26,36 @@ pub(super) struct Flags {
     has_errors: bool,
     /// Whether a delete without another flag has it as false, and as true.
     of_deletes: [bool; 2],
+    conditions: Conditions,
+}
+
+/// What conditional writes have answered. Their `ok` is read as whether the condition held, unless they have a flag beside it.
+#[derive(Clone, Copy, Debug, Default)]
+struct Conditions {
+    /// Beside `ok: true`: nothing, false, true, and any other value.
+    has_blank: bool,
+    has_false: bool,
+    has_true: bool,
+    has_value: bool,
+    has_refusal: bool,
+}
+
+impl Conditions {
+    fn note(&mut self, ok: bool, value: &Value) {
+        *match value {
+            _ if !ok => &mut self.has_refusal,
+            Value::Bool(false) => &mut self.has_false,
+            Value::Bool(true) => &mut self.has_true,
+            _ if is_unset(value) || value.as_list() == Some(&[]) => &mut self.has_blank,
+            _ => &mut self.has_value,
+        } = true;
+    }
+
+    /// Whether `ok` is about the request in some answers, and would be read as the condition in others.
+    fn are_mixed(self) -> bool {
+        self.has_blank && (self.has_true || self.has_value && !self.has_refusal)
+            || self.has_false && self.has_refusal
+    }
 }
 
 /// Whether the function answers what it has found.
@@ -38,6 +68,10 @@ impl Flags {
     pub fn with(mut self, f: &str, parts: &Parts<'_>) -> Self {
         let has_error = parts.error.is_some() || parts.is_unknown;
         self.has_errors |= has_error;
+        if let Some(ok) = parts.succeeded.filter(|_| !has_error && (meant(f) == Some("cas") || is_update(f)))
+        {
+            self.conditions.note(ok, parts.value.unwrap_or(&Value::Nil));
+        }
         if let Some(ok) =
             parts.succeeded.filter(|_| !has_error && parts.found.is_none() && meant(f) == Some("delete"))
         {
@@ -68,6 +102,11 @@ impl Flags {
 
     /// Refuses a file in which the flag may not be about the request, unless the user has said what it is.
     pub fn require_clear(self, notation: &Notation) -> Result<(), ImportError> {
+        if self.conditions.are_mixed() {
+            let why = "conditional writes answer a value beside `ok`, so that may be about the request. Record only whether they have written, as \
+                       true or false, and an `error` if the request failed";
+            return Err(ImportError::Unclear(why.to_owned()));
+        }
         let evidence = match () {
             () if notation.status_of("false").is_some() => return Ok(()),
             () if self.has_dropped_value => "an answer has a value beside `ok: false`",
@@ -100,7 +139,7 @@ pub(crate) fn flagged_default(value: Value) -> Value {
 pub(super) fn apply(f: &str, parts: &mut Parts<'_>, notation: &Notation) -> Option<Value> {
     let status = notation
         .status_of("false")
-        .filter(|status| matches!(*status, "ok" | NOT_FOUND) && meant(f) != Some("cas"))?;
+        .filter(|status| matches!(*status, "ok" | NOT_FOUND) && meant(f) != Some("cas") && !is_update(f))?;
     let ok = parts.succeeded.take().filter(|_| status == NOT_FOUND)?;
     parts.found = parts.found.or(finds(f).then_some(ok));
     (!finds(f)

@@ -16,7 +16,7 @@ use clap::ValueEnum;
 use squall_checkers::models::ModelName;
 use squall_checkers::{Valid, Verdict};
 use squall_history::internal::{has_own_answers, is_swap};
-use squall_history::{History, Op, Outcome, Value};
+use squall_history::{History, Op, Outcome, Value, plain_name};
 
 use super::checker::By;
 use super::choice::Case;
@@ -201,6 +201,7 @@ pub(super) fn judge(
     };
     let initial = super::command::initial(case.args).unwrap_or_default();
     let (mut all, silent) = functions(history, origins, &initial, object, declared)?;
+    all.retain(|it| !case.ignored.iter().any(|f| plain_name(f) == plain_name(&it.name)));
     all.retain(|it| it.is_declared || !case.meanings.contains(&Meaning::Nothing));
     let judge = |functions: &[Function], meaning: Meaning, takes_echoes: bool| {
         Reading { history, origins, functions, object, meaning, takes_echoes }.judge(by, case, &passed)
@@ -235,6 +236,24 @@ pub(super) fn judge(
     if !known.is_empty() {
         let meaning = declared.unwrap_or(Meaning::Previous);
         let strict = judge(&known, meaning, true)?;
+        let fits = |one: &Function, meaning| {
+            judge(std::slice::from_ref(one), meaning, true).is_ok_and(|it| it.valid == Valid::Yes)
+        };
+        let means_other =
+            |it: &&Function| !fits(it, meaning) && object.meanings().iter().any(|&other| fits(it, other));
+        let may_differ = strict.valid == Valid::No
+            && known.len() > 1
+            && object != Object::Value
+            && history.len() >= unread::CALLS_MIN
+            && !case.is_literal;
+        if let Some(other) = known.iter().filter(|_| may_differ).find(means_other) {
+            return Err(format!(
+                "--answers {} applies to all changes, and the answers of `{f}` fit only another meaning. Record all answers alike, or pass \
+                 --ignore-answers {f}; or --literal if they are all wrong",
+                meaning.name(),
+                f = other.name
+            ));
+        }
         if strict.valid == Valid::No && judge(&known, meaning, false)?.valid != Valid::No {
             return Err(format!(
                 "the history is invalid only if an answer of `{}` that equals its argument is a real one. A record without an answer repeats its \

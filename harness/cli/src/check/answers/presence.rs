@@ -58,7 +58,7 @@ fn flags(history: &History, origins: &Origins, takes_constant: bool) -> BTreeMap
     }
     let tells = |ops: &Vec<Op<'_>>| {
         !origins.is_swap(&ops[0])
-            && ops.iter().all(|op| flag(op.output).is_some())
+            && (ops.iter().all(|op| flag(op.output).is_some()) || omits_false(ops))
             && ops.iter().any(|op| op.output != op.input)
             && (takes_constant || ops.iter().any(|op| flag(op.output) != flag(ops[0].output)))
     };
@@ -66,8 +66,16 @@ fn flags(history: &History, origins: &Origins, takes_constant: bool) -> BTreeMap
         .into_values()
         .filter(tells)
         .flatten()
-        .filter_map(|op| Some((op.index, flag(op.output)?)))
+        .map(|op| (op.index, flag(op.output).unwrap_or(Flag::Bare(false))))
         .collect()
+}
+
+/// Whether these calls answer true or nothing, as they do if their recorder leaves out defaults.
+fn omits_false(calls: &[Op<'_>]) -> bool {
+    let is_true = |op: &Op<'_>| flag(op.output) == Some(Flag::Bare(true));
+    calls.len() >= super::unread::CALLS_MIN
+        && calls.iter().any(is_true)
+        && calls.iter().all(|op| op.output != op.input && (op.output.is_nil() || is_true(op)))
 }
 
 /// The history in which the writes that answer flags answer nothing.
@@ -193,7 +201,7 @@ pub(super) fn guess(
         [false, true].iter().all(|it| history.ops().any(|op| flag(op.input) == Some(Flag::Bare(*it))))
             && flags.keys().all(|index| flag(history.op(*index as usize).input).is_some());
     let is_ok = |(name, _): &(Value, Value)| name.as_str() == Some("ok");
-    let may_fail = matches!(first.output, Value::Bool(_) | Value::Int(0))
+    let may_fail = matches!(first.output, Value::Nil | Value::Bool(_) | Value::Int(0))
         || first.output.as_map().is_some_and(|parts| parts.iter().all(is_ok));
     let fits = |meaning| with_flags(case, by, history, &flags, meaning).map(|it| it.valid == Valid::Yes);
     match [Meaning::New, Meaning::Replaced] {

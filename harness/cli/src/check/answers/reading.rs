@@ -32,8 +32,14 @@ impl Reading<'_> {
         let (is_workload, exact) = (matches!(by, By::Workload(..)), |model| {
             By::find(Some(model), None, Value::Nil).map_err(|it| it.0)
         });
-        let judge =
-            |by: &By, new: &dyn Fn(&Op<'_>) -> Option<Rewritten>| case.run(by, &rewritten(history, new));
+        let judge = |by: &By, new: &dyn Fn(&Op<'_>) -> Option<Rewritten>| {
+            let history = rewritten(history, new);
+            let verdict = case.run(by, &history)?;
+            if verdict.valid == Valid::No {
+                crate::check::doubts::settle_leftovers(case, by, &history)?;
+            }
+            Ok::<_, String>(verdict)
+        };
         let mut verdict = match (self.object, by) {
             (Object::Text, _) => Ok(case.bounded(|budget| {
                 check_with(

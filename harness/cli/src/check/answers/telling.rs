@@ -107,6 +107,11 @@ fn part<'a>(structure: &'a Value, names: &[&str]) -> Option<&'a Value> {
 
 /// The answer without the structure around it. `None` if that has other parts than a value and a flag for it.
 pub(super) fn unwrapped<'a>(op: &Op<'a>, written: &Written<'_>) -> Option<&'a Value> {
+    if let Some(count) =
+        only_count(op.output).filter(|_| matches!(op.f, "add" | "increment" | "decrement" | "append"))
+    {
+        return Some(count);
+    }
     let Some(parts) = op.output.as_map().filter(|_| !written.contains_key(&(op.key, op.output))) else {
         return Some(op.output);
     };
@@ -117,6 +122,19 @@ pub(super) fn unwrapped<'a>(op: &Op<'a>, written: &Written<'_>) -> Option<&'a Va
         (Some(value), None | Some(Some(true))) => Some(value),
         _ => None,
     }
+}
+
+/// The number in a row or a reply that has no other, apart from versions.
+fn only_count(answer: &Value) -> Option<&Value> {
+    let named = answer
+        .as_map()
+        .unwrap_or_default()
+        .iter()
+        .filter(|(name, _)| only_cell(answer) != answer || !super::unread::is_stamp(&name.to_string()));
+    let mut parts =
+        named.map(|(_, part)| part).chain(answer.as_list().unwrap_or_default()).filter(|it| !is_done(it));
+    let only = parts.next().filter(|_| parts.next().is_none())?;
+    only.as_int().map(|_| only).or_else(|| only_count(only))
 }
 
 /// Whether a change of a set says that it had an effect.
@@ -274,7 +292,9 @@ fn looks_like(object: Object, op: &Op<'_>, answer: &Value, written: &Written<'_>
 
 /// Whether the answers of one function are a status, numbers of affected rows, or versions.
 fn is_about_the_request(ops: &[Op<'_>], object: Object, written: &Written<'_>) -> bool {
-    let Some(numbers) = ops.iter().map(|op| op.output.as_int()).collect::<Option<Vec<i64>>>() else {
+    let counted =
+        |op: &Op<'_>| only_count(op.output).filter(|_| object != Object::Value).unwrap_or(op.output).as_int();
+    let Some(numbers) = ops.iter().map(counted).collect::<Option<Vec<i64>>>() else {
         return ops.iter().all(|op| op.output.as_bool().is_some() && op.output == ops[0].output);
     };
     let is_constant = numbers.iter().all(|&number| number == numbers[0])

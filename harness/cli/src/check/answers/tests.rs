@@ -264,6 +264,11 @@ fn answers_are_read_as_recorders_write_them() {
         (
             vec![add(2, json!({"count": 2})), add(3, json!({"count": 2}))],
             "--model counter --answers result",
+            no,
+        ),
+        (
+            vec![add(2, json!({"from": 0, "to": 2}))],
+            "--model counter --answers result",
             Err("cannot be read"),
         ),
         (vec![("put", json!("a"), json!("OK")), append("b", json!("ab"))], "--answers result", yes),

@@ -1,9 +1,9 @@
 //! Violations that are so regular that the store may simply have another convention. `--literal` says that it has not.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use squall_history::internal::{Rewritten, rewritten};
-use squall_history::{History, NEVER, Op, Outcome, Value};
+use squall_history::{History, Op, Outcome, Value};
 
 use super::ranges::{Bounds, CLOSED, with_bounds};
 use super::reads::without;
@@ -16,14 +16,14 @@ pub(in crate::check) fn has_scans(history: &History) -> bool {
 }
 
 /// A scan that has answered, alone or in a transaction.
-struct Scan<'a> {
-    op: Op<'a>,
+pub(super) struct Scan<'a> {
+    pub(super) op: Op<'a>,
     range: &'a Value,
     rows: &'a Value,
 }
 
 impl<'a> Scan<'a> {
-    fn keys(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
+    pub(super) fn keys(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
         let listed = self
             .rows
             .as_list()
@@ -37,9 +37,36 @@ impl<'a> Scan<'a> {
         self.range.as_map()?.iter().find(|(name, _)| name.as_str() == Some(wanted)).map(|(_, part)| part)
     }
 
+    /// Its lower and upper bound, where these are texts.
+    fn bounds(&self) -> [Option<&'a Value>; 2] {
+        [("from", 0), ("to", 1)].map(|(name, at)| {
+            self.part(name).or_else(|| self.range.as_list()?.get(at)).filter(|it| it.as_str().is_some())
+        })
+    }
+
     fn has_its_upper_bound(&self) -> bool {
         let bound = self.part("to").or_else(|| self.range.as_list()?.get(1)).unwrap_or(self.range);
         self.keys().any(|key| key == bound)
+    }
+
+    /// Whether it returns a key outside of its range that a locale sorts differently.
+    fn may_be_collated(&self) -> bool {
+        let [from, to] = self.bounds();
+        let differ_in_a_sign = |one: &str, other: &str| {
+            one.bytes()
+                .zip(other.bytes())
+                .find(|(a, b)| a != b)
+                .is_some_and(|(a, b)| a.is_ascii_punctuation() || b.is_ascii_punctuation())
+        };
+        let is_odd = |key: &Value, bound: &Value| {
+            is_not_plain(key)
+                || is_not_plain(bound)
+                || key.as_str().zip(bound.as_str()).is_some_and(|(a, b)| differ_in_a_sign(a, b))
+        };
+        self.keys().any(|key| {
+            from.is_some_and(|it| key < it && is_odd(key, it))
+                || to.is_some_and(|it| key > it && is_odd(key, it))
+        })
     }
 
     fn is_out_of_order(&self) -> bool {
@@ -49,14 +76,27 @@ impl<'a> Scan<'a> {
     }
 }
 
+/// Whether a key has an accent, or begins with a sign.
+fn is_not_plain(key: &Value) -> bool {
+    key.as_str()
+        .is_some_and(|it| !it.is_ascii() || it.starts_with(|c: char| c.is_ascii_punctuation() && c != '/'))
+}
+
 /// The function, the key or range, and the value of an operation or of each of its steps.
-fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a Value)> {
+pub(super) fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a Value)> {
     let step = |step: &'a Value| match step.as_list()? {
         [f, key, rest @ ..] => Some((f.as_str()?, key, rest.first().unwrap_or(&Value::Nil))),
         _ => None,
     };
     match op.f {
-        "txn" => {
+        f if f == "txn"
+            || op.key.is_nil()
+                && op
+                    .input
+                    .as_list()
+                    .and_then(|it| step(it.first()?))
+                    .is_some_and(|it| matches!(it.0, "r" | "w" | "get" | "put" | "delete")) =>
+        {
             op.output.as_list().or(op.input.as_list()).unwrap_or_default().iter().filter_map(step).collect()
         }
         "scan" => vec![(op.f, op.input, op.output)],
@@ -64,7 +104,7 @@ fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a Value)> {
     }
 }
 
-fn scans(history: &History) -> impl Iterator<Item = Scan<'_>> {
+pub(super) fn scans(history: &History) -> impl Iterator<Item = Scan<'_>> {
     let answered = history.ops().filter(|op| op.outcome == Outcome::Ok && matches!(op.f, "scan" | "txn"));
     answered.flat_map(|op| {
         steps(&op).into_iter().filter(|step| step.0 == "scan").map(move |(_, range, rows)| Scan {
@@ -95,7 +135,7 @@ pub(super) fn other_bounds(history: &History, fits: impl Fn(&History) -> bool) -
     // With few ranges, some reading fits by chance.
     const RANGES_MIN: usize = 10;
     const OPEN: (&str, &str) = ("from", "after");
-    const ALL: [(&str, Bounds); 7] = [
+    const ALL: [(&str, Bounds); 9] = [
         ("ranges include their upper bounds", Bounds { applies: |_, _| true, renamed: &[CLOSED] }),
         ("deletes include their upper bounds", Bounds { applies: |f, _| f != "scan", renamed: &[CLOSED] }),
         ("scans include their upper bounds", Bounds { applies: |f, _| f == "scan", renamed: &[CLOSED] }),
@@ -108,6 +148,11 @@ pub(super) fn other_bounds(history: &History, fits: impl Fn(&History) -> bool) -
         (
             "reverse scans include only their upper bounds",
             Bounds { applies: |_, is_reverse| is_reverse, renamed: &[OPEN, CLOSED] },
+        ),
+        ("ranges include only their upper bounds", Bounds { applies: |_, _| true, renamed: &[OPEN, CLOSED] }),
+        (
+            "scans include only their upper bounds",
+            Bounds { applies: |f, _| f == "scan", renamed: &[OPEN, CLOSED] },
         ),
     ];
     history
@@ -155,9 +200,16 @@ pub(super) fn numeric_priorities(history: &History) -> Option<Doubt> {
 
 /// A store may promise no order, or compare keys as numbers or without case.
 pub(super) fn other_order(history: &History) -> Option<Doubt> {
-    let example = scans(history).filter(Scan::is_out_of_order).nth(SYSTEMATIC - 1)?;
+    let example =
+        scans(history).filter(|it| it.is_out_of_order() || it.may_be_collated()).nth(SYSTEMATIC - 1)?;
+    // In another order, a range that is deleted has other rows too.
+    let is_collated = history.function("delete-range").is_some()
+        && (history.keys().iter().any(is_not_plain) || scans(history).any(|it| it.may_be_collated()));
     Some(Doubt {
-        other: without(history, scans(history).map(|it| it.op)),
+        other: match is_collated {
+            true => super::without_effects(history),
+            false => without(history, scans(history).map(|it| it.op)),
+        },
         advice: format!(
             "scans such as #{} do not return their keys in the order of their bytes or numbers. If they should, pass --literal; if the \
              store promises no order, write the rows as a map and leave out scans with a limit; if another, record keys that sort as it does",
@@ -200,6 +252,23 @@ pub(super) fn without_case(history: &History) -> Option<Doubt> {
     })
 }
 
+/// If no scan ever returns a key within its range, the bounds may be patterns or encoded.
+pub(super) fn unrelated_bounds(history: &History) -> Option<Doubt> {
+    let example = scans(history).filter(|it| it.keys().next().is_some()).nth(SYSTEMATIC * SYSTEMATIC)?;
+    let is_outside = |scan: &Scan<'_>, key: &Value| {
+        let ([from, to], prefix) = (scan.bounds(), scan.part("prefix").and_then(Value::as_str));
+        key.as_str().is_some_and(|text| {
+            from.is_some_and(|it| key < it)
+                || to.is_some_and(|it| key > it)
+                || prefix.is_some_and(|it| !text.starts_with(it))
+        })
+    };
+    scans(history).all(|scan| scan.keys().all(|key| is_outside(&scan, key))).then(|| Doubt {
+other: super::without_effects(history),
+advice: format!("no scan returns a key within its range, such as {}. Write bounds as the keys are written, or pass --literal", example.range),
+})
+}
+
 /// Scans may return keys with a prefix, or as the client prints them.
 pub(super) fn other_keys(history: &History) -> Option<Doubt> {
     let example = scans(history).filter(|it| it.keys().next().is_some()).nth(SYSTEMATIC - 1)?;
@@ -212,41 +281,6 @@ pub(super) fn other_keys(history: &History) -> Option<Doubt> {
         other: without(history, scans(history).map(|it| it.op)),
         advice: format!(
             "scans return only keys that no other operation uses, such as {key}. Record keys alike everywhere, or pass --literal"
-        ),
-    })
-}
-
-/// A store that was not cleared begins with the rows of an earlier test.
-pub(super) fn earlier_rows(history: &History) -> Option<Doubt> {
-    let is_read = |f: &str| matches!(f, "r" | "read" | "get" | "scan");
-    // For each key, the first invocation of a change and the first completion of one that replaces its value.
-    let mut changes: HashMap<&Value, (u32, u32)> = HashMap::new();
-    for op in history.ops() {
-        for (f, key, _) in steps(&op).into_iter().filter(|step| !is_read(step.0)) {
-            let (_, end) = changes.entry(key).or_insert((op.invoked, NEVER));
-            if op.outcome == Outcome::Ok && f != "cas" {
-                *end = op.completed.min(*end);
-            }
-        }
-    }
-    let times = |key: &Value| changes.get(key).copied().unwrap_or((NEVER, NEVER));
-    let reads = history
-        .ops()
-        .filter(|op| op.outcome == Outcome::Ok && matches!(op.f, "read" | "get") && !op.output.is_nil());
-    let found = reads
-        .map(|op| (op, op.key))
-        .chain(scans(history).flat_map(|it| it.keys().map(move |key| (it.op, key))));
-    let (example, key) =
-        found.filter(|(op, key)| !key.is_nil() && op.completed < times(key).0).nth(SYSTEMATIC - 1)?;
-    let early = history.ops().filter(|op| {
-        op.outcome == Outcome::Ok && steps(op).iter().any(|(_, key, _)| op.invoked < times(key).1)
-    });
-    Some(Doubt {
-        other: without(history, early),
-        advice: format!(
-            "operations such as #{} find the key {key} before anybody writes it. If the store began with rows, pass their value or a map \
-             of them as --initial; if it began empty, pass --literal",
-            example.index
         ),
     })
 }
@@ -267,7 +301,16 @@ pub(super) fn batches(history: &History) -> Option<Doubt> {
     let read = history.ops().filter(|op| matches!(op.f, "read" | "drain")).flat_map(|op| parts(op.output));
     let elements: HashSet<&Value> =
         history.ops().map(|op| element(&op)).chain(read).filter(|it| !it.is_nil()).collect();
-    let is_batch = |op: &Op<'_>| parts(element(op)).iter().any(|part| elements.contains(part));
+    let is_taken = |op: &Op<'_>| matches!(op.f, "dequeue" | "pop");
+    let added: HashSet<&Value> = history.ops().filter(|op| !is_taken(op)).map(|op| element(&op)).collect();
+    let is_regrouped = |op: &Op<'_>| {
+        is_taken(op)
+            && parts(op.output).len() > 1
+            && !added.contains(op.output)
+            && parts(op.output).iter().all(|it| added.contains(&Value::list([it.clone()])))
+    };
+    let is_batch =
+        |op: &Op<'_>| parts(element(op)).iter().any(|part| elements.contains(part)) || is_regrouped(op);
     let example = history.ops().find(is_batch)?;
     let keys: HashSet<&Value> =
         history.ops().filter(|op| element(op).as_list().is_some()).map(|op| op.key).collect();
@@ -277,8 +320,8 @@ pub(super) fn batches(history: &History) -> Option<Doubt> {
             history.ops().filter(|op| op.outcome == Outcome::Ok && keys.contains(op.key)),
         ),
         advice: format!(
-            "operation #{}, `{}`, has the list {}. If these are several elements, record one operation for each; if it is one, \
-             pass --literal",
+            "operation #{}, `{}`, has the list {}. If these are several elements, record one operation for each; if it wraps one, \
+             record only that; if the list itself is what the store holds, pass --literal",
             example.index,
             example.f,
             element(&example)

@@ -1,39 +1,51 @@
 //! Answers that can be read in two ways. A verdict stands only if the other reading has it too.
 
+mod arguments;
 mod conventions;
 mod errors;
 #[cfg(test)]
 mod form_tests;
+mod leftovers;
 mod ranges;
 mod reads;
 #[cfg(test)]
 mod recorder_tests;
 #[cfg(test)]
 mod reply_tests;
-pub(super) mod rereading;
+
+mod refusals;
 mod revisions;
 mod strange;
 #[cfg(test)]
 mod tests;
 
 use std::collections::HashSet;
+use std::time::Duration;
 
-use squall_checkers::{Valid, Verdict};
+use squall_checkers::{Budget, Valid, Verdict};
 use squall_history::import::Format;
-use squall_history::internal::{MISSED, Rewritten, answered, has_errors, rewritten, unanswered};
+use squall_history::internal::{MISSED, Rewritten, answered, failed, has_errors, rewritten, unanswered};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::answers::{Meaning, Origins, write_flag};
 use super::checker::By;
 use super::choice::Case;
 use super::command::initial;
+use crate::timer::Timer;
 pub(super) use conventions::{has_scans, may_be_queue};
+pub(super) use errors::{bare_rejection, is_loss, without_request};
 pub(super) use ranges::with_upper_bounds;
-pub(super) use reads::{foreign_values, is_default};
+pub(super) use reads::{error, foreign_values, is_default};
 pub(super) use strange::is_error;
 
 /// From so many operations on, an oddity is more likely a habit of the recorder than an accident.
-const SYSTEMATIC: usize = 3;
+pub(super) const SYSTEMATIC: usize = 3;
+
+/// Whether a history follows Jepsen's conventions: it has Jepsen's format, and a nemesis or the length of an example for its checkers.
+pub(super) fn is_of_jepsen(history: &History) -> bool {
+    const EXAMPLE_MAX: usize = 30;
+    history.nil_reads_may_be_unknown && (!history.notes.is_empty() || history.len() <= EXAMPLE_MAX)
+}
 
 /// The history in the other reading, and what to say if that has another verdict.
 struct Doubt {
@@ -41,38 +53,78 @@ struct Doubt {
     advice: String,
 }
 
+/// A history in which nothing has happened. It stands for a reading that squall cannot construct, so that its doubt is always raised.
+pub(super) fn without_effects(history: &History) -> History {
+    failed(history, &Vec::from_iter(0..history.len()))
+}
+
 type Finder<'a> = &'a dyn Fn(&History) -> Option<Doubt>;
 
-/// An error says which answer the verdict depends on, and how to say what it means.
+/// How long doubts may take if the check has used up the time limit.
+const GRACE: Duration = Duration::from_millis(300);
+
+/// Whether all doubts were tried in time. An error says which answer the verdict depends on, and how to say what it means.
 pub(super) fn settle(
     case: Case<'_>,
     by: &By,
     (history, origins): (&History, &Origins),
     verdict: &Verdict,
-) -> Result<(), String> {
+) -> Result<bool, String> {
+    let mut grace = Budget::default();
+    (grace.threads, grace.memory_bytes) = (case.budget.threads, case.budget.memory_bytes);
+    let is_late = case.budget.is_stopped();
+    let _timer = Timer::start(&grace, is_late.then_some(GRACE));
+    let case = if is_late { Case { budget: &grace, ..case } } else { case };
     let valid = verdict.valid;
     let is_counter = matches!(by.model(), "counter" | "pn-counter" | "g-counter");
     let (is_versioned, initial) =
         (by.model() == "versioned-register", initial(case.args).unwrap_or_default());
     let is_of_objects = !matches!(by, By::Workload(..)) || ["queue", "total-queue"].contains(&by.model());
-    let is_of_values = is_of_objects
-        || matches!(by.model(), "set-full" | "set" | "g-set") && !history.nil_reads_may_be_unknown;
+    let is_of_values =
+        is_of_objects || matches!(by.model(), "set-full" | "set" | "g-set") && !is_of_jepsen(history);
     // In Jepsen's histories, a failure is never an answer.
-    let has_failures = is_of_objects && !history.nil_reads_may_be_unknown && has_errors(history);
+    let has_failures = is_of_objects && !is_of_jepsen(history) && has_errors(history);
 
-    let is_valid = |other: &History| case.run(by, other).is_ok_and(|it| it.valid == Valid::Yes);
+    let may_have_leftovers = case.args.initial.is_none()
+        && !is_of_jepsen(history)
+        && (is_of_objects || is_counter || !history.nil_reads_may_be_unknown);
+    let has_amounts = (is_counter || by.model() == "semaphore") && history.len() >= reads::HABIT_MIN;
+    let is_valid = |other: &History| {
+        !case.budget.is_stopped() && case.run(by, other).is_ok_and(|it| it.valid == Valid::Yes)
+    };
     let of_violation: [(bool, Finder<'_>); _] = [
         (true, &|history| blank_answers(history, origins, case.meanings)),
+        (true, &|history| refusals::by_form(history, origins, case.meanings, is_valid)),
         (true, &|history| strange_answers(history, origins, is_counter, case.meanings)),
-        (!history.nil_reads_may_be_unknown, &conventions::batches),
+        (
+            !is_of_jepsen(history) && (is_of_objects || !history.nil_reads_may_be_unknown),
+            &conventions::batches,
+        ),
+        (!is_of_jepsen(history) && has_errors(history), &errors::failed_timeouts),
+        (true, &arguments::values_of_two_types),
+        (true, &reads::expected_versions),
+        (true, &reads::expected_defaults),
+        (true, &|history| refusals::inverted(history, is_valid)),
+        (true, &|history| arguments::assigned_processes(history, by)),
+        (!origins.has(|f| f == "getdel"), &|history| refusals::constant(history, "delete")),
+        (true, &|history| refusals::constant(history, "cas")),
+        (true, &arguments::answers_of_reads),
+        (is_counter, &|history| arguments::sums_as_amounts(history, is_valid)),
+        (true, &|history| arguments::names_of_objects(history, is_valid)),
+        (has_amounts, &|history| arguments::unused_amounts(history).filter(|it| is_valid(&it.other))),
+        (true, &arguments::keys_of_two_types),
+        (by.model() == "priority-queue", &|history| arguments::other_priorities(history, is_valid)),
+        (true, &wrapped_steps),
         (true, &silent_transactions),
         (true, &conventions::ignored_inserts),
         (by.model() == "priority-queue", &conventions::numeric_priorities),
         (case.args.initial.is_none(), &reads::flags_as_values),
         (is_of_values, &|history| reads::foreign_answers(history, &initial)),
-        (is_of_values, &|history| reads::defaults(history, origins, &initial)),
+        (is_of_values && !is_counter, &|history| reads::defaults(history, origins, &initial)),
+        (is_of_values, &reads::null_elements),
         (true, &ranges::keys_as_prefixes),
         (true, &ranges::bounds_as_limits),
+        (true, &ranges::keys_as_ranges),
         (has_errors(history), &reads::first_changes),
         (true, &reads::stored_nulls),
         (case.format == Format::Csv, &ranges::keys_as_texts),
@@ -80,19 +132,29 @@ pub(super) fn settle(
         (is_versioned, &revisions::unversioned_misses),
         (is_versioned, &|history| revisions::idle_deletes(history, origins)),
         (is_versioned, &revisions::of_the_store),
+        (true, &conventions::other_order),
         (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
         (true, &|history| conventions::other_bounds(history, is_valid)),
-        (true, &conventions::other_order),
         (true, &|history| conventions::without_case(history).filter(|it| is_valid(&it.other))),
         (true, &conventions::other_keys),
-        (
-            is_of_objects && case.args.initial.is_none() && !history.nil_reads_may_be_unknown,
-            &conventions::earlier_rows,
-        ),
+        (true, &conventions::unrelated_bounds),
+        (may_have_leftovers && !is_counter, &leftovers::elements),
+        (may_have_leftovers && !is_counter && is_of_objects, &leftovers::rows),
+        (may_have_leftovers && is_counter, &leftovers::sums),
+        (may_have_leftovers && is_counter, &leftovers::debts),
+        (may_have_leftovers && by.model() == "kv-append", &leftovers::texts),
+        (may_have_leftovers, &leftovers::counted_rows),
     ];
     let of_success: [(bool, Finder<'_>); _] = [
         (has_failures, &|history| errors::failed_misses(history, origins, by.model())),
         (has_failures, &errors::failed_mismatches),
+        (!is_of_jepsen(history), &errors::rejecting_answers),
+        (has_amounts, &|history| {
+            arguments::takes_nothing(history).then(|| arguments::unused_amounts(history))?
+        }),
+        (has_failures, &errors::declined_updates),
+        (!case.ignores("generate"), &arguments::wrapped_ids),
+        (!is_of_jepsen(history) && has_errors(history), &errors::rejected_changes),
         (has_errors(history), &|history| errors::missed_updates(history, origins, |f| case.ignores(f))),
         (!case.ignores("delete"), &|history| silent_deletes(history, origins)),
         (!case.ignores("insert"), &errors::conditional_inserts),
@@ -114,12 +176,29 @@ pub(super) fn settle(
     let mut so_far: Option<History> = None;
     for (_, find) in finders.iter().filter(|(applies, _)| *applies) {
         let (alone, together) = (find(history), so_far.as_ref().and_then(find));
-        if let Some(doubt) = alone.iter().chain(&together).find(|doubt| differs(doubt)) {
+        let doubt = alone.iter().chain(&together).find(|doubt| differs(doubt));
+        if doubt.is_none() && case.budget.is_stopped() {
+            return Ok(false);
+        }
+        if let Some(doubt) = doubt {
             return Err(doubt.advice.clone());
         }
         so_far = together.map(|it| it.other).or(so_far).or(alone.map(|it| it.other));
     }
-    Ok(())
+    Ok(true)
+}
+
+/// Refuses a history that is invalid by the answers of its changes, if these fit a store that was not empty.
+pub(super) fn settle_leftovers(case: Case<'_>, by: &By, history: &History) -> Result<(), String> {
+    let finders: &[fn(&History) -> Option<Doubt>] =
+        if by.model() == "counter" { &[leftovers::sums, leftovers::debts] } else { &[leftovers::rows] };
+    let mut doubts = finders
+        .iter()
+        .filter(|_| case.args.initial.is_none() && !case.is_literal)
+        .filter_map(|find| find(history));
+    doubts
+        .find(|it| case.run(by, &it.other).is_ok_and(|it| it.valid == Valid::Yes))
+        .map_or(Ok(()), |it| Err(it.advice))
 }
 
 /// Changes that answer `false`, an error or something else than the rest may have had no effect.
@@ -145,16 +224,22 @@ fn blank_answers(history: &History, origins: &Origins, meanings: &[Meaning]) -> 
     meanings.is_empty().then(|| without_effect(history, &strange::blank_changes(history, origins)))?
 }
 
+/// An answer as `--status` names it within single quotes.
+fn word(answer: &Value) -> String {
+    answer.as_str().map_or_else(|| answer.to_string(), str::to_owned).replace('\'', r"'\''")
+}
+
 fn without_effect(history: &History, strange: &[Op<'_>]) -> Option<Doubt> {
     let first = strange.first()?;
-    let word =
-        first.output.as_str().map_or_else(|| first.output.to_string(), str::to_owned).replace('\'', r"'\''");
+    let word = word(first.output);
     let of_cache = if first.f == "insert" {
         ". If `insert` only fills a missing row, pass --function insert=put-if-absent and =mismatch"
     } else if first.f == "add" {
         ". If `add` only fills a missing row, pass --function add=put-if-absent"
+    } else if first.f == "write" && first.input.is_nil() {
+        ". If a delete has found no row, pass =not-found instead"
     } else if first.f == "write" && *first.output == Value::Int(0) {
-        ". If it means that the row was missing, record a read of null instead: a failure says nothing of the row"
+        ". If it means that the row was missing, pass --function NAME=put-if-present or record a read of null instead: a failure says nothing of the row"
     } else {
         ""
     };
@@ -166,6 +251,19 @@ fn without_effect(history: &History, strange: &[Op<'_>]) -> Option<Doubt> {
             first.index, first.output
         ),
     })
+}
+
+/// The list of all arguments of a call is not its steps, so a result with other written values goes unnoticed.
+fn wrapped_steps(history: &History) -> Option<Doubt> {
+    let is_wrapped = |op: &Op<'_>| {
+        op.f == "txn" && op.input.as_list().and_then(|it| it.first()?.as_list()?.first()?.as_list()).is_some()
+    };
+    let first = history.function("txn").and_then(|_| history.ops().find(is_wrapped))?;
+    let advice = format!(
+        "the steps of the transaction #{} stand within one more list; record only the steps as its `input`",
+        first.index
+    );
+    Some(Doubt { other: without_effects(history), advice })
 }
 
 /// `EXEC` of Redis answers null for a transaction that it has not run.

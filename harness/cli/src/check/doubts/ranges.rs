@@ -1,7 +1,9 @@
 //! Ranges that other stores read in another way.
 
+use std::collections::HashSet;
+
 use squall_history::internal::{Rewritten, rewritten, unanswered};
-use squall_history::{History, Op, Value};
+use squall_history::{History, Op, Outcome, Value};
 
 use super::Doubt;
 
@@ -40,6 +42,29 @@ pub(super) fn keys_as_prefixes(history: &History) -> Option<Doubt> {
         key = first.key
     );
     Some(Doubt { other, advice })
+}
+
+/// A key such as `a..c` or `user:*` may be a whole range.
+pub(super) fn keys_as_ranges(history: &History) -> Option<Doubt> {
+    let of_rows = history.ops().filter(|op| !RANGED.contains(&op.f)).filter_map(|op| op.key.as_str());
+    let signs: HashSet<char> =
+        RANGED.iter().find_map(|f| history.function(f)).map(|_| of_rows.flat_map(str::chars).collect())?;
+    let is_odd = |op: &Op<'_>| {
+        op.key.as_str().is_some_and(|key| key.chars().any(|c| !c.is_alphanumeric() && !signs.contains(&c)))
+    };
+    let first = history.ops().filter(is_odd).nth(super::SYSTEMATIC - 1)?;
+    Some(Doubt {
+        // No reading of such a range is known, so only the writes remain.
+        other: super::reads::without(
+            history,
+            history.ops().filter(|op| op.outcome == Outcome::Ok && op.f != "write"),
+        ),
+        advice: format!(
+            "the key {} of operation #{} is read as a lower bound. If it is a range or a pattern, record it as the input [from, to] or \
+             {{\"prefix\": TEXT}}; if not, pass --literal",
+            first.key, first.index
+        ),
+    })
 }
 
 /// YCSB's scan has a key and a number of rows.

@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 
 use squall_history::internal::{
-    Rewritten, UNMATCHED, absent_value, may_mean_absent, rewritten, tells_empty_rows, unanswered,
+    Rewritten, UNMATCHED, absent_value, may_mean_absent, rewritten, tells_empty_rows, unanswered, with_values,
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::strange::is_error;
-use super::{Doubt, SYSTEMATIC};
+use super::{Doubt, SYSTEMATIC, is_of_jepsen};
 use crate::check::answers::Origins;
 
 pub(super) const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
@@ -16,6 +16,8 @@ pub(super) const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
 const NOTHING: [&str; 8] = ["none", "nil", "<nil>", "(nil)", "null", "undefined", "empty", "absent"];
 /// How many characters the first piece of a string may have for it to be recognized.
 const PIECE_MAX: usize = 256;
+/// A history of so many operations comes from a recorder.
+pub(super) const HABIT_MIN: usize = 30;
 const AS_VALUES: &str = "if it is what the store held, pass --absent null";
 
 /// The name and the value of each step, if this is a transaction.
@@ -24,9 +26,13 @@ fn steps(transaction: &Value) -> impl Iterator<Item = (&str, &Value)> {
     steps.filter_map(|step| step.first()?.as_str().zip(step.get(2)))
 }
 
+fn has_lists(history: &History) -> bool {
+    history.ops().any(|op| op.f == "txn" && steps(op.input).any(|(f, _)| f == "append"))
+}
+
 /// Each value that an operation or one of its steps has seen, with that operation.
 fn seen(history: &History) -> impl Iterator<Item = (Op<'_>, &Value)> {
-    let is_of_set = history.function("add").is_some();
+    let is_of_set = history.function("add").is_some() || has_lists(history);
     history.ops().filter(|op| op.outcome == Outcome::Ok).flat_map(move |op| {
         let answers = steps(if op.f == "txn" { op.output } else { &Value::Nil }).chain([(op.f, op.output)]);
         answers.flat_map(move |(f, answer)| {
@@ -49,12 +55,14 @@ fn held<'a>(history: &'a History, initial: &'a Value) -> Option<HashSet<&'a Valu
     let mut all = HashSet::from_iter(rows(initial).chain([initial]));
     for op in history.ops() {
         match op.f {
-            _ if crate::check::infer::micro_names(&op).any(|name| name == "append" || op.f != "txn") => {
+            _ if crate::check::infer::micro_names(&op)
+                .any(|name| name == "append" && is_of_jepsen(history) || op.f != "txn") =>
+            {
                 return None;
             }
             "txn" => all.extend(
                 steps(op.input)
-                    .filter(|(f, _)| matches!(*f, "w" | "write" | "insert"))
+                    .filter(|(f, _)| matches!(*f, "w" | "write" | "insert" | "append"))
                     .map(|(_, value)| value),
             ),
             "cas" => all.extend(op.input.as_pair().map(|(_, new)| new)),
@@ -135,7 +143,9 @@ pub(in crate::check) fn foreign_values<'a>(
         && !forms.is_empty()
         && answers.len() >= SYSTEMATIC
         && answers.is_disjoint(&held)
-        && answers.iter().all(|value| value.as_int().is_none());
+        && (answers.iter().all(|value| value.as_int().is_none())
+            || held.iter().all(|value| value.as_int().is_none())
+                && !(history.nil_reads_may_be_unknown && history.function("add").is_some()));
     Some(move |value: &Value| {
         let is_appended = |text: &str| {
             has_appends
@@ -151,15 +161,14 @@ pub(in crate::check) fn foreign_values<'a>(
                 || NOTHING.iter().any(|word| text.eq_ignore_ascii_case(word))
         };
         // Control characters are damaged data, and Jepsen's clients keep their errors apart.
-        let may_be_printed =
-            |text: &str| !history.nil_reads_may_be_unknown && !text.trim().contains(char::is_control);
+        let may_be_printed = |text: &str| !is_of_jepsen(history) && !text.trim().contains(char::is_control);
         let looks_so = |text: &str| {
             !forms.is_empty() && may_be_printed(text) && text.chars().any(|c| !classes.contains(&class(c)))
         };
         match value.as_str() {
             _ if held.contains(value) => false,
             _ if !value.is_nil()
-                && !history.nil_reads_may_be_unknown
+                && !is_of_jepsen(history)
                 && (are_encoded || loose.contains(&loosely(value))) =>
             {
                 true
@@ -200,20 +209,44 @@ pub(in crate::check) fn is_default(value: &Value) -> bool {
         || value.as_map().is_some_and(|parts| parts.iter().all(|(_, part)| part.is_nil() || is_default(part)))
 }
 
-/// Where rows or elements are removed and no answer is null, a default of a typed language may stand for it.
+/// SQL's aggregates answer `[null]` for no rows.
+pub(super) fn null_elements(history: &History) -> Option<Doubt> {
+    let is_blank = |answer: &Value| answer.as_list() == Some(&[Value::Nil]);
+    let blank = || {
+        history.ops().filter(|op| {
+            op.f == "read" && is_blank(op.output)
+                || steps(op.output).any(|(f, answer)| f == "r" && is_blank(answer))
+        })
+    };
+    let advice = format!(
+        "operation #{} reads [null]. If that is an empty list, record it as []; if not, pass --literal",
+        blank().next()?.index
+    );
+    Some(Doubt { other: without(history, blank()), advice })
+}
+
+/// A default of a typed language that nobody writes may stand for null.
 pub(super) fn defaults(history: &History, origins: &Origins, initial: &Value) -> Option<Doubt> {
     let is_removal =
         origins.those(|f| matches!(usual_name(&plain_name(f)), Some("delete" | "delete-range" | "dequeue")));
     let is_delete = |step: &Value| {
         step.as_list().and_then(|it| it.first()?.as_str()).is_some_and(|f| f.starts_with("delete"))
     };
-    history.ops().find(|op| {
-        is_removal(op) || op.f == "txn" && op.input.as_list().unwrap_or_default().iter().any(is_delete)
-    })?;
-    let held = held(history, &Value::Nil).filter(|_| seen(history).all(|(_, value)| !value.is_nil()))?;
+    let has_removals = history.ops().any(|op| {
+        is_removal(&op) || op.f == "txn" && op.input.as_list().unwrap_or_default().iter().any(is_delete)
+    });
+    let held = held(history, &Value::Nil)?;
     let is_default =
         |value: &Value| is_default(value) && (value.as_str().is_none() || !tells_empty_rows(history));
     let (first, value) = seen(history).find(|(_, value)| is_default(value) && !held.contains(value))?;
+    let stands_for_null = has_removals && seen(history).all(|(_, value)| !value.is_nil());
+    let is_only_stranger = || seen(history).all(|(_, it)| it.is_nil() || is_default(it) || held.contains(it));
+    // Without deletes it is the answer before the first write, and beside null that of a failed read.
+    let is_habit = history.len() >= HABIT_MIN
+        && value != initial
+        && !is_of_jepsen(history)
+        && (!history.nil_reads_may_be_unknown || is_only_stranger());
+    (stands_for_null || is_habit).then_some(())?;
     let as_nil = |op: &Op<'_>| {
         let step = |step: &Value| match step.as_list() {
             Some([name, key, read]) if read == value => Value::list([name.clone(), key.clone(), Value::Nil]),
@@ -226,19 +259,20 @@ pub(super) fn defaults(history: &History, origins: &Origins, initial: &Value) ->
         Some(Rewritten { f, key: op.key.clone(), input: op.input.clone(), output })
     };
     Some(Doubt {
-        other: if value == initial {
+        other: if value == initial || !stands_for_null {
             without(history, seen(history).filter(|it| it.1 == value).map(|it| it.0))
         } else {
             rewritten(history, as_nil)
         },
         advice: format!(
-            "operation #{} reads {value}, which nobody writes. If it stands for nothing, pass --absent='{value}'; {AS_VALUES}",
+            "operation #{} reads {value}, which nobody writes. If it stands for nothing, pass --absent='{value}'; if the store began with it, --initial='{value}'; if the read has \
+             failed, record an `error`; {AS_VALUES}",
             first.index
         ),
     })
 }
 
-pub(super) fn error<'a>(history: &'a History, op: &Op<'_>) -> Option<&'a str> {
+pub(in crate::check) fn error<'a>(history: &'a History, op: &Op<'_>) -> Option<&'a str> {
     history.meta(op.index as usize)?.error.as_deref()
 }
 
@@ -302,4 +336,47 @@ pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
 
 pub(super) fn read_of_nothing(op: &Op<'_>) -> Rewritten {
     Rewritten { f: "read", key: op.key.clone(), input: Value::Nil, output: Value::Nil }
+}
+
+/// A `cas` may expect a missing row by a value that nobody writes, although reads answer null for it.
+pub(super) fn expected_defaults(history: &History) -> Option<Doubt> {
+    let held = history.function("cas").and_then(|_| held(history, &Value::Nil))?;
+    let expected = |op: &Op<'_>| op.input.as_pair().filter(|_| op.f == "cas").map(|it| it.0.clone());
+    let matched =
+        history.ops().filter(|op| op.outcome == Outcome::Ok && op.output.as_str() != Some("mismatch"));
+    let none =
+        matched.filter_map(|op| expected(&op)).find(|it| !held.contains(it) && history.len() >= HABIT_MIN)?;
+    seen(history).all(|it| *it.1 != none).then_some(())?;
+    let other = with_values(history, |op| {
+        let pair = Value::list([
+            Value::Nil,
+            op.input.as_pair().filter(|_| expected(op).as_ref() == Some(&none))?.1.clone(),
+        ]);
+        Some([op.key.clone(), pair.clone(), if op.output == op.input { pair } else { op.output.clone() }])
+    });
+    let advice = format!(
+        "a `cas` finds {none}, which nobody writes. If it stands for a missing row, pass --absent='{none}'; {AS_VALUES}"
+    );
+    Some(Doubt { other, advice })
+}
+
+/// A `cas` of etcd or HTTP expects a revision or a tag instead of a value.
+pub(super) fn expected_versions(history: &History) -> Option<Doubt> {
+    let held = history.function("cas").and_then(|_| held(history, &Value::Nil))?;
+    let calls = || history.ops().filter(|op| op.f == "cas" && op.outcome == Outcome::Ok);
+    let expected = HashSet::<&Value>::from_iter(calls().filter_map(|op| Some(op.input.as_pair()?.0)));
+    let is_unwritten = |op: &Op<'_>| {
+        op.output.as_str() != Some("mismatch") && op.input.as_pair().is_some_and(|it| !held.contains(it.0))
+    };
+    let example = calls().filter(is_unwritten).nth(SYSTEMATIC - 1).filter(|_| {
+        expected.len() > SYSTEMATIC && 4 * expected.intersection(&held).count() < expected.len()
+    })?;
+    Some(Doubt {
+        other: super::without_effects(history),
+        advice: format!(
+            "operations such as #{}, a `cas` of {}, expect values that nobody writes. If these are versions, record the value that was read \
+             with each instead; if not, pass --literal",
+            example.index, example.input
+        ),
+    })
 }

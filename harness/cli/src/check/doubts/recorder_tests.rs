@@ -178,7 +178,8 @@ fn weak_models_and_wrapped_answers_hide_nothing() {
         }
     }
     let sums = Json::from_iter([1, 2, 2, 3, 4, 5, 6, 7, 8, 9].map(|sum| json!(["incr", "a", null, [sum]])));
-    expect(&sums, "--model counter", Err("cannot judge"));
+    expect(&sums, "--model counter", Err("--answers result"));
+    expect(&sums, "--model counter --answers result", NO);
     let lengths =
         json!([["push", "q", "a", 1], ["push", "q", "b", 2], ["push", "q", "c", 2], ["pop", "q", null, "b"]]);
     expect(&lengths, "--model unordered-queue", Err("--answers length"));

@@ -11,7 +11,7 @@ use squall_history::{History, Op, Outcome, Value};
 use super::SYSTEMATIC;
 use crate::check::answers::{Origins, is_done};
 
-const CHANGES: [&str; 14] = [
+pub(super) const CHANGES: [&str; 14] = [
     "write",
     "put",
     "insert",
@@ -35,7 +35,11 @@ pub(super) fn changes<'a>(history: &'a History, origins: &Origins, is_counter: b
         functions.entry(origins.name(&op)).or_default().push(op);
     }
     let has_flags =
-        functions.values().flatten().any(|op| is_done(op.output) || op.output.as_str() == Some("mismatch"));
+        functions.values().flatten().any(|op| is_done(op.output) || op.output.as_str() == Some("mismatch"))
+            || functions.values().flatten().any(|op| op.f == "cas" && op.output == op.input)
+            || history.ops().any(|op| {
+                op.f == "cas" && super::error(history, &op).is_some_and(|it| it.parse::<i64>().is_ok())
+            });
     let of_function = |ops: Vec<Op<'a>>| match ops[0].f {
         // Reading has left only this open.
         "cas" => ops.into_iter().filter(|op| has_flags && op.output.is_nil()).collect(),
@@ -136,7 +140,7 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
 }
 
 /// An answer without its digits, hashes and identifiers.
-fn without_stamps(answer: &str) -> String {
+pub(super) fn without_stamps(answer: &str) -> String {
     const STAMP_MIN: usize = 6;
     let is_stamp = |word: &str| {
         word.len() >= STAMP_MIN

@@ -23,10 +23,18 @@ pub fn may_mean_absent(text: &str) -> bool {
 
 /// Whether an error may come from the store's answer: it names no outage, and the user has not said what it means.
 pub fn may_be_answer(error: &str) -> bool {
-    const OUTAGES: &str = "timeout timed deadline connect econn unavailable unreachable leader quorum eof pipe reset closed refused cancel abort \
+    !names_outage(error) && is_unexplained(error)
+}
+
+/// Whether an error has the words of an outage or of contention.
+pub fn names_outage(error: &str) -> bool {
+    const OUTAGES: &str = "timeout timed deadline connect econn unavailable unreachable leader quorum eof pipe reset close refused cancel abort \
 locked deadlock busy serializ socket network shut loading retry again indeterminate";
     let lower = error.to_ascii_lowercase();
-    !OUTAGES.split(' ').any(|word| lower.contains(word)) && is_unexplained(error)
+    OUTAGES.split(' ').any(|word| lower.contains(word))
+        && !["unique", "mismatch", "exists", "constraint", "duplicate"]
+            .iter()
+            .any(|word| lower.contains(word))
 }
 
 /// Whether nobody has said what an error means.
@@ -70,16 +78,14 @@ pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Not
 }
 
 /// Marks the errors that the user has said are no answers, so that they are none after an export either.
-pub(super) fn mark_unanswered(history: &mut History, known: &Functions, notation: &Notation) {
-    let is_conditional = |op: &Op<'_>| matches!(known.name(op), "cas" | "insert" | "delete");
+pub(super) fn mark_unanswered(history: &mut History, notation: &Notation) {
     let is_overruled = |op: &Op<'_>| {
         let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
         op.outcome != Outcome::Ok
             && error.is_some_and(|error| {
                 (USUAL.says_absent(error)
                     || may_mean_absent(error) && notation.status_of(error).is_some()
-                    || (may_be_answer(error) || is_conditional(op) && is_unexplained(error))
-                        && matches!(notation.status_of(error), Some("fail" | "info")))
+                    || is_unexplained(error) && matches!(notation.status_of(error), Some("fail" | "info")))
                     && !notation.says_absent(error)
             })
     };

@@ -4,11 +4,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::evidence::{contradicts, shows_other_values};
 use super::forms::are_alike;
-use super::{Functions, may_be_answer, may_mean_absent, took_effect, unclear};
+use super::{Functions, held, may_be_answer, may_mean_absent, took_effect, unclear};
 use crate::import::ImportError;
-use crate::names::is_conditional_put;
-use crate::notation::{MISMATCH, NOT_FOUND, Notation};
-use crate::reply::UNMATCHED;
+use crate::names::{is_conditional_put, meant};
+use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
+use crate::reply::{UNMATCHED, is_unset, mismatch_with};
 use crate::{History, Op, Outcome, Value, plain_name};
 
 /// The names that languages give to the kind which answers what it found.
@@ -67,6 +67,34 @@ impl Reading {
     }
 }
 
+/// Takes each mismatch with a value for a read of it, if most such values are written ones. Others are defaults, echoes or versions.
+pub(super) fn of_mismatches(history: &mut History, known: &Functions) {
+    let found = |op: &Op<'_>| {
+        let value = op.output.as_map()?.first()?.1.as_list()?.first()?;
+        (*op.output == mismatch_with(value.clone())).then(|| value.clone())
+    };
+    let calls = history.ops_of(|f| meant(&history.functions()[usize::from(f)]) == Some("cas"));
+    let all = Vec::from_iter(calls.filter_map(|op| Some((op, found(&op)?))));
+    let written = if all.is_empty() { return } else { held(history, known, &USUAL) };
+    let is_echo = |op: &Op<'_>, value: &Value| {
+        op.input == value || op.input.as_list().is_some_and(|both| both.contains(value))
+    };
+    let set = || all.iter().filter(|(_, value)| !is_unset(value));
+    let are_values =
+        2 * set().filter(|(op, value)| !is_echo(op, value) && written.contains(&(op.key, value))).count()
+            > set().count();
+    let is_read =
+        |op: &Op<'_>, value: &Value| are_values && op.input.as_pair().map_or(&Value::Nil, |it| it.0) != value;
+    for (index, read) in Vec::from_iter(
+        all.iter().map(|(op, value)| (op.index as usize, is_read(op, value).then(|| value.clone()))),
+    ) {
+        match read.filter(|value| value.is_nil() || !is_unset(value)) {
+            Some(value) => history.set_read(index, value),
+            None => history.set_output(index, MISMATCH.into()),
+        }
+    }
+}
+
 /// Takes each write that only fills a missing row for a `cas` from nil.
 pub(super) fn of_conditional_puts(history: &mut History) -> Result<(), ImportError> {
     let is_conditional = Vec::from_iter(history.functions().iter().map(|f| is_conditional_put(f)));
@@ -89,11 +117,24 @@ pub(super) fn of_conditional_puts(history: &mut History) -> Result<(), ImportErr
     if let Some(op) = puts().find(is_unclear) {
         return Err(unclear(&op, "this does not say whether it has written. Write true or false"));
     }
+    // Java's `putIfAbsent` answers what it has found, although its `replace` answers a flag.
+    let found = || puts().filter(|op| !op.output.is_nil());
+    let has_flags = history.ops().any(|op| {
+        !is_conditional[usize::from(op.f_id)] && op.input.as_pair().is_some() && op.output.as_bool().is_some()
+    });
+    let is_written = |op: &Op<'_>| {
+        writes.contains_key(&(op.key, op.output)) && !is_echo(op) && took_effect(op.output).is_none()
+    };
+    let are_previous = has_flags && finds_own && 4 * found().filter(is_written).count() > found().count();
     for index in 0..history.len() {
         let op = history.op(index);
         if is_conditional[usize::from(op.f_id)] {
+            if are_previous && op.outcome == Outcome::Ok && !op.output.is_nil() {
+                history.set_read(index, op.output.clone());
+                continue;
+            }
             let pair = Value::list([Value::Nil, op.input.clone()]);
-            if are_echoes && op.outcome == Outcome::Ok && !is_declined(&op) {
+            if (are_echoes || are_previous) && op.outcome == Outcome::Ok && !is_declined(&op) {
                 history.set_output(index, pair.clone());
             }
             history.set_input(index, pair);
@@ -168,6 +209,16 @@ pub(super) fn answered<'a>(history: &'a History, known: &'a Functions) -> impl I
 fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, ImportError> {
     let said: Vec<Op<'_>> = answered(history, known).filter(|op| !op.output.is_nil()).collect();
     let Some(first) = said.first() else { return Ok(None) };
+    let says_no = |op: &Op<'_>| took_effect(op.output) == Some(false);
+    if let Some(zero) = said.iter().find(|op| *op.output == Value::Int(0))
+        && said.iter().all(says_no)
+        && said.iter().any(|op| op.output.as_str() == Some(MISMATCH))
+    {
+        return Err(unclear(
+            zero,
+            "others answer a mismatch, so this may be a code of success; if so, pass --status 0=ok, or else record false",
+        ));
+    }
     let possible = possible(history, known, &said)?;
     let Some(&usual) = possible.first() else {
         let what = "this is not true, false or a value that the operation could have found. Record true or false; or, if it is a status, \
@@ -256,6 +307,13 @@ fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec
 fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
     let mut versions = FxHashSet::default();
     let (mut named, mut zero) = (false, false);
+    // Rust's `Result` says no with another tag.
+    let tags = FxHashSet::from_iter(
+        said.iter().filter_map(|op| op.output.as_map().filter(|it| it.len() == 1)).map(|it| &it[0].0),
+    );
+    if tags.len() > 1 {
+        return false;
+    }
     // A reply may leave out its flag where that is false.
     if said.iter().any(|op| op.output.as_map().is_some())
         && said.iter().any(|op| *op.output == Value::Bool(true))

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{Functions, held, took_effect, unclear};
+use super::{Functions, are_flags, held, took_effect, unclear};
 use crate::import::ImportError;
 use crate::notation::{MISMATCH, Notation};
 use crate::reply::{DECLINABLE, DECLINED};
@@ -67,15 +67,18 @@ fn of_function(
         return Ok(Vec::new());
     }
     // A result that echoes the input carries no information.
-    let said = || all().filter(|op| !op.output.is_nil() && op.output != op.input);
+    let are_flags = are_flags(all());
+    let said = || all().filter(|op| !op.output.is_nil() && (are_flags || op.output != op.input));
     // The `insert` of a map answers the previous value, whatever that looks like.
     let written = if f == "insert" { held(history, known, notation) } else { FxHashSet::default() };
     if all().any(|op| op.output.is_nil()) && said().all(|op| written.contains(&(op.key, op.output))) {
         return Ok(Vec::new());
     }
     let are_positions = said().any(|op| op.output.as_str() == Some("2"));
-    let is_zero =
-        |op: &Op<'_>| matches!(op.output, Value::Int(0)) || are_positions && op.output.as_str() == Some("0");
+    let is_zero = |op: &Op<'_>| {
+        matches!(op.output, Value::Int(0))
+            || (are_positions || f == "acquire") && op.output.as_str() == Some("0")
+    };
     let numbers_are_rows = match said().find(is_zero) {
         Some(zero) if said().all(|op| took_effect(op.output).is_some()) => {
             are_rows(history, known, f).ok_or_else(|| {

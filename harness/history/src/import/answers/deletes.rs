@@ -7,13 +7,15 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
+use crate::names::meant;
 use crate::notation::{FOUND, NOT_FOUND, Notation};
-use crate::reply::{is_unset, perhaps_removed, removed, was_found};
+use crate::reply::{is_unset, own_flag, perhaps_removed, removed, was_found};
 use crate::{History, Op, Outcome, Value, plain_name};
 
 const DONE: [&str; 6] = ["ok", "true", "yes", "success", "deleted", "removed"];
 /// What replies call the number of deleted rows.
-const COUNTS: [&str; 4] = ["deleted", "removed", "count", "deleted-count"];
+const COUNTS: [&str; 7] =
+    ["deleted", "removed", "count", "deleted-count", "rowcount", "row-count", "rows-affected"];
 const ADVICE: &str = "say what an answer means with --status ANSWER=ok (success, and nothing of the row), =found, =not-found, \
                       =fail or =info, or write false for no row, and \
                       else {\"found\": true} or {\"value\": OLD}";
@@ -86,6 +88,18 @@ pub(super) fn settle(
     let answering = FxHashSet::from_iter(
         answers.iter().filter(|(_, (_, answer))| !answer.is_nil()).map(|(op, _)| op.f_id),
     );
+    // Of two functions, one may say the same whatever it finds.
+    let mut forms: FxHashMap<u16, FxHashSet<&Value>> = FxHashMap::default();
+    answers
+        .iter()
+        .filter(|it| known.name(&it.0) == "delete")
+        .for_each(|(op, (_, answer))| _ = forms.entry(op.f_id).or_default().insert(answer));
+    let is_idle = |op: &Op<'_>, key, answer: &Value| {
+        forms.len() > 1
+            && forms[&op.f_id].len() == 1
+            && reading.said(key, answer) == Said::Yes
+            && notation.status_of(&answer.as_map_key()) != Some(FOUND)
+    };
     for (op, (key, answer)) in &answers {
         let is_told = tells[usize::from(known.name(op) == "txn")]
             && (reading.silence != Some(true) || answering.contains(&op.f_id));
@@ -99,6 +113,7 @@ pub(super) fn settle(
                 .map(|(key, answer)| Value::list([name.into(), key.clone(), reading.meaning(key, answer)])))
         };
         let output = match known.name(op) {
+            "delete" if is_idle(op, key, answer) => Some(true.into()),
             "delete" => Some(reading.meaning(key, answer)),
             _ => with_steps(op.output, step).unwrap_or_default(),
         };
@@ -124,6 +139,24 @@ pub(super) fn settle(
     let unjudged = (silent > 0)
         .then(|| format!("{silent} deletes have no answer, so they may or may not have found a row"));
     Ok(warning.map(str::to_owned).into_iter().chain(unjudged).collect())
+}
+
+/// `{"ok": true}` only says that a delete was done, unless the other answers are empty: then a false flag may have been left out.
+pub(super) fn of_bare_successes(history: &mut History) {
+    let done = || {
+        history
+            .ops_of(|f| meant(&history.functions()[usize::from(f)]) == Some("delete"))
+            .filter(|op| op.outcome == Outcome::Ok)
+    };
+    let (bare, others): (Vec<_>, Vec<_>) = done().partition(|op| *op.output == own_flag(true));
+    let is_flag =
+        !others.is_empty() && others.iter().all(|op| op.output.is_nil() || op.output.as_map() == Some(&[]));
+    // In EDN it is a value like any other.
+    for index in
+        Vec::from_iter(bare.iter().filter(|_| !history.nil_reads_may_be_unknown).map(|op| op.index as usize))
+    {
+        history.set_output(index, if is_flag { true.into() } else { Value::Nil });
+    }
 }
 
 /// A default beside `found: true` is the removed value if other deletes answer other values.
@@ -374,11 +407,14 @@ impl<'a> Reading<'a> {
             _ => None,
         };
 
-        let is_found = |answer: &Value| notation.status_of(&answer.as_map_key()) == Some(FOUND);
+        let is_found = |answer: &Value| {
+            [answer, count_in(answer)].iter().any(|it| notation.status_of(&it.as_map_key()) == Some(FOUND))
+        };
         let tells_rows = notation.has_statuses() && answers.iter().any(|(_, (_, answer))| is_found(answer))
             || !no.is_empty()
             || !unfound.is_empty()
             || counts_none
+            || are_flags && values.iter().all(|(_, (_, answer))| count_in(answer) != *answer)
             || silence == Some(false);
         reading.silence = silence;
         (reading.tells_rows, reading.are_counts, reading.are_values) =

@@ -16,11 +16,12 @@ mod rows;
 mod statuses;
 #[cfg(test)]
 mod tests;
+mod updates;
 mod wrappers;
 
 use rustc_hash::FxHashSet;
 
-pub use absent::{is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent};
+pub use absent::{is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent, names_outage};
 pub(super) use rows::row;
 pub use statuses::answer_values;
 
@@ -38,6 +39,10 @@ pub(super) fn settle(
     may_have_maps: bool,
 ) -> Result<Vec<String>, ImportError> {
     let notation = &with_keys_of(history, notation);
+    if may_have_maps {
+        cas::of_mismatches(history, &Functions::of(history));
+        deletes::of_bare_successes(history);
+    }
     cas::of_conditional_puts(history)?;
     name_steps(history);
     if may_have_maps {
@@ -51,13 +56,14 @@ pub(super) fn settle(
     let found = cas::settle(history, &Functions::of(history), notation)?;
     let known = Functions::of(history);
     let mut warnings = Vec::from_iter(absent::of_errors(history, &known, notation));
-    absent::mark_unanswered(history, &known, notation);
+    absent::mark_unanswered(history, notation);
     if may_have_empty_text || notation.absent.is_some() {
         warnings.extend(absent::settle(history, &known, notation)?);
     }
     warnings.extend(deletes::settle(history, &known, notation)?);
     probes::settle_takes(history, &known, notation)?;
     let declined = refused + found.declined + declined::settle(history, &known, notation)?;
+    updates::settle(history)?;
     if declined > 0 {
         warnings.push(format!(
             "{declined} operations returned `false` or an equivalent: they are treated as having no effect"
@@ -203,6 +209,13 @@ fn took_effect(answer: &Value) -> Option<bool> {
         }
         _ => None,
     }
+}
+
+/// Whether all these calls answer yes or no. Then an answer that equals its argument is no echo.
+fn are_flags<'a>(mut calls: impl Iterator<Item = Op<'a>> + Clone) -> bool {
+    let own = |op: Op<'a>| (op.output != op.input).then_some(std::mem::discriminant(op.output));
+    let form = calls.clone().find_map(own);
+    calls.all(|op| took_effect(op.output).is_some() && form == Some(std::mem::discriminant(op.output)))
 }
 
 /// The error for an ambiguous result.

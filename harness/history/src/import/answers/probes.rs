@@ -104,7 +104,8 @@ pub(super) fn settle_takes(
                 op.output.clone()
             }
             _ => {
-                let why = "nobody writes this. If it stands for a missing row, pass --absent; if it is a flag or a count, call the function `del`";
+                let why = "nobody writes this. If an unknown function writes it, pass --function for that; if it was there at first, pass \
+                           --initial. If it stands for a missing row, pass --absent; if it is a flag or a count, call the function `del`";
                 return Err(unclear(&op, why));
             }
         };

@@ -37,7 +37,7 @@ impl Stored {
             return Err(format!("this is no number of rows; pass --status={code}=fail, =info or =ok"));
         }
         let has = |flag: &str| range.as_map().unwrap_or_default().contains(&(flag.into(), true.into()));
-        let rows = self.unwrapped(f, answer, has("keys-only"))?;
+        let rows = self.with_float_keys(self.unwrapped(f, answer, has("keys-only"))?);
         if let Some(key) = rows
             .as_list()
             .unwrap_or_default()
@@ -68,6 +68,22 @@ impl Stored {
             _ => rows.as_list().and_then(|all| all.iter().map(key_of).collect()),
         };
         Ok(keys.map_or(rows, Value::list))
+    }
+
+    /// JSON writes the key 2.5 of a map as a text.
+    fn with_float_keys(&self, rows: Value) -> Value {
+        let stored = |name: &Value| {
+            crate::float::of_decimal(name.as_str()?)
+                .filter(|it| self.keys.contains(it) && !self.keys.contains(name))
+        };
+        match rows.as_map().filter(|all| all.iter().any(|(name, _)| stored(name).is_some())) {
+            Some(all) => Value::map(
+                all.iter()
+                    .map(|(name, value)| (stored(name).unwrap_or_else(|| name.clone()), value.clone()))
+                    .collect(),
+            ),
+            None => rows,
+        }
     }
 
     /// The names of a map are texts or numbers by their spelling.
@@ -121,6 +137,24 @@ impl Stored {
         }
         if all.iter().all(|row| row.as_map().is_none()) {
             return Ok(answer.clone());
+        }
+        let is_value = |(name, part): &(Value, Value)| {
+            let name = name.as_map_key().to_ascii_lowercase();
+            field(&name).0 != Field::Key
+                && !["version", "revision", "index"].contains(&&*name)
+                && self.values.contains(part)
+        };
+        let unread = |it: &Value| {
+            it.as_map()?
+                .iter()
+                .find(|part| is_value(part))
+                .filter(|_| row(it).is_some_and(|it| it.as_pair().is_none()))
+                .cloned()
+        };
+        if let Some((name, _)) = all.iter().find_map(unread).filter(|_| !is_listing) {
+            return Err(format!(
+                "the part {name} of its rows may be their value; record each row as [key, value], or only its key"
+            ));
         }
         let (rows, empty) =
             (Vec::from_iter(all.iter().map(|it| row(it).unwrap_or_else(|| it.clone()))), Value::str(""));

@@ -2,7 +2,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Functions, TAKE, held, took_effect, with_steps};
+use super::{Functions, TAKE, are_flags, held, took_effect, with_steps};
 use crate::names::is_swap;
 use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
 use crate::reply::{CHANGES, DECLINABLE, DECLINED, UNMATCHED, flagged_default, of_absence, own_flag};
@@ -55,6 +55,9 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
                 }
                 if matches!(status, NOT_FOUND | MISMATCH) {
                     history.set_error(index, status);
+                }
+                if status == NOT_STORED && crate::names::is_update(history.op(index).f) {
+                    history.set_error(index, UNMATCHED);
                 }
                 history.set_failed(index);
             }
@@ -163,6 +166,11 @@ fn of_function(
     let is_third_answer = f == "cas"
         && [true, false].iter().all(|&it| all.clone().any(|op| took_effect(op.output) == Some(it)));
     let finds_values = f == "read" && known.has("write") || matches!(f, "dequeue" | TAKE);
+    // Where all calls answer one of a few codes, an answer equals its argument only by chance.
+    let are_codes = DECLINABLE.contains(&f) && notation.has_statuses() && are_flags(all.clone());
+    let are_exit_codes = f == "cas"
+        && notation.status_of("0") == Some("ok")
+        && (notation.status_of("1").is_some() || all.clone().all(|op| *op.output != Value::Int(1)));
     let status = |op: &Op<'_>| match op.output {
         Value::Nil | Value::Bool(_) if f == "txn" => {
             status_in(op.output, notation).filter(|it| *it != NOT_FOUND)
@@ -174,7 +182,9 @@ fn of_function(
         Value::Int(..0 | 2..) if finds_values && notation.absent.as_ref() != Some(op.output) => {
             status_in(op.output, notation)
         }
-        _ if op.output == op.input => None,
+        _ if op.output == op.input && !are_codes => None,
+        Value::Int(0..=1) if are_exit_codes => status_in(op.output, notation),
+        answer if answer.as_str() == Some("") && notation.status_of("").is_some() => None,
         _ if is_unset => Some("ok"),
         answer if is_alone => {
             status_in(answer, notation).or((*answer == no && DECLINABLE.contains(&f)).then_some("fail"))

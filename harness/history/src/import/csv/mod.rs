@@ -4,6 +4,7 @@
 //! null. Errors name the line and column in the table.
 
 pub(super) mod plain;
+mod python;
 mod row;
 
 use super::ahead::Plain as _;
@@ -78,7 +79,14 @@ pub(super) fn read(
         window.at = end;
     }
     sink.warnings.extend(jsonl::unit_warning(unit));
-    let finished = if has_start { spans.finish(unit) } else { sink.finish(false) }?;
+    let mut finished = if has_start { spans.finish(unit) } else { sink.finish(false) }?;
+    finished.history.clues.has_units |= table
+        .columns
+        .iter()
+        .any(|(name, field)| *field == Field::Start && fields::has_unit(name.trim_matches('"')));
+    for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {
+        finished.history.clues.note_skipped(name.trim_matches('"'));
+    }
     // An unknown column may be the missing one under a wrong name, and has its own error.
     if finished.unknown.is_empty() {
         table.require_values(&finished.history)?;
@@ -97,6 +105,8 @@ struct Table {
     /// The current row as JSON, and where each cell's value begins in it.
     json: Vec<u8>,
     offsets: Vec<usize>,
+    is_padded: bool,
+    has_appends: bool,
 }
 
 impl Table {
@@ -182,6 +192,13 @@ impl Table {
             let what = format!("line {line}: expected {columns} cells, as in the header, found {cells}");
             return Err(ImportError::Unclear(what));
         }
+        // In a table that is not padded, spaces belong to the values: appended pieces often end with one.
+        let is_padded = |(column, cell): (&(String, Field), &Cell)| {
+            !matches!(column.1, Field::Value | Field::Input | Field::Output | Field::Error | Field::Beside)
+                && cell.untrimmed(bytes) != cell.text(bytes)
+        };
+        self.is_padded |= self.columns.iter().zip(&self.cells).any(is_padded);
+        self.has_appends |= self.cells.iter().any(|cell| cell.text(bytes).eq_ignore_ascii_case(b"append"));
         self.json.clear();
         self.offsets.clear();
         for ((name, field), &cell) in self.columns.iter().zip(&self.cells) {
@@ -199,6 +216,16 @@ impl Table {
                 self.json.extend_from_slice(b"null");
             } else if serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() {
                 self.json.extend_from_slice(text.as_bytes());
+            } else if let Some(json) =
+                python::as_json(text).filter(|_| matches!(field, Field::Value | Field::Input | Field::Output))
+            {
+                self.json.extend_from_slice(json.as_bytes());
+            } else if self.has_appends
+                && !self.is_padded
+                && matches!(field, Field::Value | Field::Input | Field::Output)
+            {
+                self.json
+                    .extend_from_slice(quoted(&String::from_utf8_lossy(&cell.untrimmed(bytes))).as_bytes());
             } else {
                 self.json.extend_from_slice(quoted(text).as_bytes());
             }

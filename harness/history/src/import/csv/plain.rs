@@ -157,6 +157,10 @@ impl Plain for Rows {
         if has_input && input.is_nil() && !value.is_nil() {
             return None;
         }
+        // What a failure answers is kept as its error.
+        if outcome == Outcome::Fail && (!output.is_nil() || matches!(value, Value::Str(_) | Value::Bool(_))) {
+            return None;
+        }
         let may_have_text = pool.has_names();
         let output = match (outcome, has_output) {
             (Outcome::Ok, true) => output,

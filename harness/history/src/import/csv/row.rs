@@ -19,7 +19,16 @@ pub(super) struct Cell {
 impl Cell {
     /// The content, without quotes and surrounding white space.
     pub fn text(self, bytes: &[u8]) -> Cow<'_, [u8]> {
-        let Some(closed) = self.closed else { return bytes[self.from..self.to].trim_ascii().into() };
+        match self.untrimmed(bytes) {
+            Cow::Borrowed(text) => text.trim_ascii().into(),
+            Cow::Owned(text) => text.trim_ascii().to_vec().into(),
+        }
+    }
+
+    /// The content, without quotes and the end of the line.
+    pub fn untrimmed(self, bytes: &[u8]) -> Cow<'_, [u8]> {
+        let whole = &bytes[self.from..self.to];
+        let Some(closed) = self.closed else { return whole.strip_suffix(b"\r").unwrap_or(whole).into() };
         let mut text = Vec::with_capacity(self.to - self.from);
         let mut quoted = bytes[self.from + 1..closed].iter();
         while let Some(&byte) = quoted.next() {
@@ -28,8 +37,8 @@ impl Cell {
                 quoted.next();
             }
         }
-        text.extend_from_slice(&bytes[closed + 1..self.to]);
-        text.trim_ascii().to_vec().into()
+        text.extend_from_slice(bytes[closed + 1..self.to].trim_ascii_end());
+        text.into()
     }
 
     /// The lines of a quoted cell after its first.

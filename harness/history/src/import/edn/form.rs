@@ -339,9 +339,14 @@ impl<'a, 's> Forms<'a, 's> {
             b'b' => '\u{8}',
             b'f' => '\u{c}',
             b'u' => {
-                let digits = self.cursor.rest().get(..4).ok_or(Stop::More)?;
-                self.cursor.at += 4;
-                return hex(digits).map_or_else(|| Stop::bad(at, "four hexadecimal digits after `\\u`"), Ok);
+                let mut units = vec![self.unit(at)?];
+                // A character beyond 16 bits is written as two escapes.
+                if (0xd800..0xdc00).contains(&units[0]) {
+                    self.cursor.literal("\\u")?;
+                    units.push(self.unit(at)?);
+                }
+                let whole = char::decode_utf16(units).next().and_then(Result::ok);
+                return whole.map_or_else(|| Stop::bad(at, "a whole Unicode character"), Ok);
             }
             b'0'..=b'7' => {
                 let mut n = u32::from(letter - b'0');
@@ -355,6 +360,14 @@ impl<'a, 's> Forms<'a, 's> {
             }
             _ => return Stop::bad(at, "a valid EDN escape"),
         })
+    }
+
+    /// The four digits of the escape at `at`.
+    fn unit(&mut self, at: usize) -> Result<u16, Stop> {
+        let digits = self.cursor.rest().get(..4).ok_or(Stop::More)?;
+        self.cursor.at += 4;
+        let unit = digits.iter().try_fold(0, |n, &d| Some(n * 16 + char::from(d).to_digit(16)? as u16));
+        unit.map_or_else(|| Stop::bad(at, "four hexadecimal digits after `\\u`"), Ok)
     }
 
     fn character(&mut self) -> Result<Value, Stop> {

@@ -40,6 +40,11 @@ struct Fields<'a> {
     is_nil_seen: bool,
     other: Others<'a>,
     unknown: Vec<&'a str>,
+    skipped: Vec<&'a str>,
+    // Whether it has a start, an end or a duration.
+    is_span: bool,
+    has_unit: bool,
+    kept: Option<Value>,
 }
 
 /// Fields under other tools' names, used if the standard field is missing.
@@ -51,6 +56,8 @@ struct Others<'a> {
     value: Option<Value>,
     input: Option<Value>,
     output: Option<Value>,
+    // Whether that is called `output`, and so is the answer even beside a `:value`.
+    is_output_named: bool,
 }
 
 /// What Jepsen calls whoever injects faults. Others with a name are clients if they ever invoke something: all that
@@ -98,6 +105,15 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
             return Ok(None);
         }
     };
+    let history = sink.builder.history_mut();
+    history.clues.has_units |= fields.has_unit;
+    if fields.is_span && kind != EventKind::Invoke && history.is_empty() {
+        return Stop::bad(
+            at,
+            "an invocation; write operations with a start and an end as JSON lines or as a table",
+        );
+    }
+    fields.skipped.iter().chain(&fields.unknown).for_each(|name| history.clues.note_skipped(name));
     if let Some(found) = fields.found.filter(|_| kind == EventKind::Ok) {
         fields.value = sink.replies.with_found(
             sink.functions.meant(&f),
@@ -121,6 +137,7 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
     };
     let names = fields.unknown.iter().map(|&name| name.to_owned()).collect();
     let unknown = Unknown { names, matter: !fields.valued };
+    crate::clues::keep(&mut meta, fields.kept);
     let Fields { time, value, origin, rebalances, commit, is_final, .. } = fields;
     keep_final(&mut meta, is_final);
     keep_commit(&mut meta, commit);
@@ -134,7 +151,7 @@ impl Fields<'_> {
         self.kind = self.kind.or(other.kind);
         self.process = self.process.take().or(other.process);
         self.f = self.f.take().or(other.f);
-        if !self.valued {
+        if !self.valued || other.is_output_named && self.kind == Some(EventKind::Ok) {
             let asked = other.input.or(other.value);
             let value = if self.kind == Some(EventKind::Ok) { other.output.or(asked) } else { asked };
             self.valued = value.is_some();
@@ -217,15 +234,33 @@ fn other<'a>(
         Field::Key => fields.key = Some(forms.value(None)?),
         Field::Value => other.value = Some(forms.value(None)?),
         Field::Input => other.input = Some(forms.value(None)?),
-        Field::Output => other.output = Some(forms.value(None)?),
+        Field::Output => {
+            (other.output, other.is_output_named) =
+                (Some(forms.value(None)?), notation.name(name) == "output");
+            fields.skipped.push(name);
+        }
+        Field::Error if is_name && fields.error.is_nil() => fields.error = forms.value(None)?,
         Field::Commit => fields.commit = revision(&forms.value(None)?),
-        Field::Code => fields.code = forms.value(None)?,
+        Field::Code => {
+            fields.code = forms.value(None)?;
+            fields.skipped.push(name);
+        }
+        Field::Kept => fields.kept = Some(forms.value(None)?),
+        Field::Stamp | Field::Time if fields.time.is_none() => {
+            fields.time = crate::times::stamp(&forms.value(None)?.as_map_key(), notation.field(name).1);
+            fields.skipped.extend(fields.time.is_none().then_some(name));
+            fields.has_unit = fields::has_unit(notation.name(name));
+        }
         Field::Rebalances => fields.rebalances = forms.value(None)?,
         Field::Unknown | Field::Found | Field::Kind | Field::Old | Field::New => {
             fields.unknown.push(name);
             forms.skip()?;
         }
-        _ => forms.skip()?,
+        field => {
+            fields.is_span |= matches!(field, Field::Start | Field::End | Field::Duration);
+            fields.skipped.push(name);
+            forms.skip()?;
+        }
     }
     Ok(())
 }

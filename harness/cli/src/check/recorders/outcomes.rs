@@ -1,0 +1,196 @@
+//! Refusals, misses and timeouts in the places where recorders put them.
+
+use serde_json::{Value as Json, json};
+
+use super::Store::{Lock, Map, Queue};
+use super::{asks, each, judges, take};
+
+/// Replaces the answers true and false of `f`.
+fn answering(f: &str, yes: Json, no: Json) -> impl Fn(Vec<Json>) -> String {
+    each(move |it| {
+        if it["f"] == f {
+            it["output"] = if it["output"] == true { yes.clone() } else { no.clone() };
+        }
+    })
+}
+
+/// Gives the calls of `f` that answer false or null these fields instead.
+fn refusing(f: &str, fields: Json) -> impl Fn(Vec<Json>) -> String {
+    each(move |it| {
+        if it["f"] == f && (it["output"] == false || it["output"].is_null()) {
+            take(it, "output");
+            it.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+        } else if it["f"] == f && it["output"] == true {
+            take(it, "output");
+        }
+    })
+}
+
+#[test]
+fn the_most_frequent_answer_may_be_the_refusal() {
+    for (yes, no, word) in
+        [(json!("acquired"), json!("busy"), "busy"), (json!("9e3779b1"), json!(null), "null")]
+    {
+        asks(Lock, answering("acquire", yes.clone(), no.clone()), &format!("--status '{word}=fail'"));
+        judges(Lock, answering("acquire", yes, no), &format!("--status {word}=fail"));
+    }
+}
+
+#[test]
+fn a_result_that_says_ok_is_an_answer_beside_null() {
+    judges(
+        Lock,
+        |records| answering("acquire", json!("OK"), json!(null))(records).replace("output", "result"),
+        "",
+    );
+}
+
+#[test]
+fn a_flag_that_equals_its_argument_is_an_answer() {
+    judges(Lock, each(|it| it["input"] = if it["f"] == "acquire" { json!(false) } else { json!(null) }), "");
+}
+
+#[test]
+fn an_omitted_answer_is_false_where_others_are_true() {
+    judges(
+        Map("cas"),
+        each(|it| _ = (it["f"] == "cas" && it["output"] == false).then(|| take(it, "output"))),
+        "",
+    );
+}
+
+#[test]
+fn exit_codes_are_no_flags() {
+    asks(Map("cas"), answering("cas", json!(0), json!(1)), "opposite");
+    judges(Map("cas"), answering("cas", json!(0), json!(1)), "--status 0=ok --status 1=mismatch");
+}
+
+#[test]
+fn the_code_of_a_failure_may_be_an_answer() {
+    asks(Map("get"), refusing("get", json!({"type": "fail", "code": 404})), "404=not-found");
+    asks(Map("cas"), refusing("cas", json!({"result": "fail"})), "fail=mismatch");
+    judges(Map("cas"), refusing("cas", json!({"result": "fail"})), "--status fail=mismatch");
+}
+
+#[test]
+fn the_reason_of_a_failure_may_be_an_answer() {
+    let write = || refusing("get", json!({"type": "fail", "reason": "no such key: a"}));
+    asks(Map("get"), write(), "--field reason=error");
+    judges(Map("get"), write(), "--field reason=error --status no*=not-found");
+}
+
+#[test]
+fn an_error_that_is_an_answer_needs_its_time() {
+    asks(Map("get"), refusing("get", json!({"end": null, "error": "not found"})), "an `end`");
+}
+
+#[test]
+fn an_empty_error_beside_none_is_an_error() {
+    asks(Queue, refusing("enqueue", json!({"error": ""})), "--status =info");
+    judges(Queue, refusing("enqueue", json!({"error": ""})), "--status =fail");
+}
+
+#[test]
+fn a_skipped_field_may_have_the_outcome() {
+    for (name, value) in
+        [("note", json!("no room")), ("_err", json!("EOF")), ("meta", json!({"queued": false}))]
+    {
+        asks(Queue, refusing("enqueue", json!({name: value})), &format!("--ignore-field {name}"));
+    }
+}
+
+#[test]
+fn an_update_tells_whether_its_row_exists() {
+    let store = Map("put-if-present");
+    judges(store, answering("put-if-present", json!(1), json!(0)), "");
+    judges(store, answering("put-if-present", json!("OK"), json!(null)), "");
+    asks(store, refusing("put-if-present", json!({"error": "CheckFailed"})), "=not-found");
+    judges(
+        store,
+        refusing("put-if-present", json!({"error": "CheckFailed"})),
+        "--status CheckFailed=not-found",
+    );
+}
+
+/// Gives every fourth `put`, which took effect, these fields.
+fn with_errors(fields: &Json, flags: &str) -> Result<super::Valid, String> {
+    let mut records = Map("get").run(1, false);
+    for put in records.iter_mut().filter(|it| it["f"] == "put").step_by(4) {
+        put.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    }
+    super::valid(&super::lines(records), flags)
+}
+
+#[test]
+fn a_rejected_change_that_is_seen_does_not_pass() {
+    for error in ["SerializationFailure", "OptimisticLockException", "constraint-of-connections"] {
+        let fields = json!({"error": error});
+        assert!(with_errors(&fields, "").unwrap_err().contains(&format!("{error}=fail")));
+        assert_eq!(with_errors(&fields, &format!("--status {error}=fail")), Ok(super::Valid::No));
+        assert_eq!(with_errors(&fields, &format!("--status {error}=info")), Ok(super::Valid::Yes));
+    }
+    assert_eq!(with_errors(&json!({"error": "timeout"}), ""), Ok(super::Valid::Yes));
+}
+
+#[test]
+fn a_timeout_that_is_called_a_failure_does_not_convict() {
+    let fields = json!({"status": "failed", "error": "timeout"});
+    assert!(with_errors(&fields, "").unwrap_err().contains("=info"));
+    assert_eq!(with_errors(&fields, "--status timeout=info"), Ok(super::Valid::Yes));
+    assert_eq!(with_errors(&fields, "--status timeout=fail"), Ok(super::Valid::No));
+}
+
+#[test]
+fn an_unanswered_update_creates_no_row() {
+    let table = |first: &str| {
+        format!("f,key,value,start,end\nput,{first},1,0,1\nput-if-present,a,2,2,\nget,a,2,4,5\n")
+    };
+    assert_eq!(super::valid(&table("a"), ""), Ok(super::Valid::Yes));
+    assert_eq!(super::valid(&table("b"), ""), Ok(super::Valid::No));
+}
+
+#[test]
+fn the_flag_of_an_envelope_is_not_that_of_the_condition() {
+    for f in ["cas", "put-if-present"] {
+        asks(
+            Map(f),
+            answering(f, json!({"ok": true, "value": true}), json!({"ok": true})),
+            "about the request",
+        );
+        judges(
+            Map(f),
+            answering(f, json!({"ok": true, "value": true}), json!({"ok": true, "value": false})),
+            "",
+        );
+    }
+}
+
+#[test]
+fn an_exception_in_the_place_of_an_answer_is_an_error() {
+    judges(
+        Map("get"),
+        refusing("get", json!({"type": "info", "output": "a KeyError('k')"})),
+        "--status *KeyError*=not-found",
+    );
+}
+
+#[test]
+fn an_error_is_not_classified_by_the_key_that_it_quotes() {
+    let write = each(|it| {
+        it["key"] = json!(format!("connection:{}", it["key"]));
+        if it["f"] == "get" && it["output"].is_null() {
+            it["error"] = it["key"].clone();
+        }
+    });
+    asks(Map("get"), write, "=not-found");
+}
+
+#[test]
+fn one_of_two_deletes_may_answer_the_same_whatever_it_finds() {
+    let write = each(|it| {
+        if it["f"] == "del" && it["process"] == 0 {
+            (it["f"], it["output"]) = (json!("erase"), json!("OK"));
+        }
+    });
+    judges(Map("get"), write, "");
+}

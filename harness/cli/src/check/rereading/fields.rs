@@ -1,0 +1,98 @@
+//! Fields that were skipped, or read as "no error", although they may hold a part of their operation.
+
+use squall_history::import::Format;
+use squall_history::internal::{Notation, clues, may_name_output};
+use squall_history::{History, Op, Outcome, plain_name};
+
+use super::{EITHER, Other, VIOLATION, at_most_one};
+use crate::args::Renames;
+use crate::check::doubts::{error, is_of_jepsen};
+
+const ERRORS: [&str; 10] =
+    ["message", "msg", "reason", "cause", "details", "info", "warning", "stacktrace", "stack-trace", "extra"];
+
+/// Whether the second history, another reading of the first, is one that a recorder may have meant.
+type Plausible = fn(&History, &History) -> bool;
+
+pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames) -> Vec<Other<'a>> {
+    let (clues, mut all) = (clues(history), Vec::new());
+    let mut offer = |doubts, notation: Option<Notation>, is_plausible: Plausible, advice: String| {
+        let Some(other) = notation.map(|it| renames.with_notation(it)) else { return };
+        all.push(Other {
+            doubts,
+            histories: at_most_one(move |read| {
+                read(&other, 0).filter(|it| read(renames, 0).is_some_and(|first| is_plausible(&first, it)))
+            }),
+            advice,
+        });
+    };
+    let is_edn = format == Format::Edn;
+    let is_open = |name: &&String| !renames.ignored_fields.contains(name) && !is_of_jepsen(history);
+    for name in clues.skipped.iter().filter(is_open) {
+        let plain = &*plain_name(name);
+        let readings: [(bool, _, &str, Plausible); _] = [
+            (ERRORS.contains(&plain), VIOLATION, "error", has_some_errors),
+            (
+                ERRORS.contains(&plain) && history.ops().any(|op| op.outcome != Outcome::Ok),
+                EITHER,
+                "error",
+                explains_failures,
+            ),
+            (is_edn && may_name_output(name), EITHER, "output", adds_answers),
+        ];
+        for (_, doubts, field, is_plausible) in readings.into_iter().filter(|it| it.0) {
+            let advice = format!(
+                "if its field `{name}` is the {field} of an operation, pass --field {name}={field}; if not, --ignore-field {name}"
+            );
+            offer(doubts, renames.notation.with_field(name, field), is_plausible, advice);
+        }
+    }
+    for (_, word, what) in [
+        (clues.has_blank_errors && clues.omits_errors, "", "the error \"\""),
+        (clues.has_zero_codes, "0", "the code 0"),
+    ]
+    .into_iter()
+    .filter(|it| it.0)
+    {
+        let advice = format!(
+            "only some operations have {what}. If that is a timeout, pass --status {word}=info; if a success, --status {word}=ok; \
+             if a refusal, --status {word}=fail; if it says that there was nothing, --status {word}=not-found"
+        );
+        offer(VIOLATION, renames.notation.with_status(word, "info"), has_some_errors, advice.clone());
+        offer(
+            super::SUCCESS,
+            renames.notation.with_status(word, "not-found").filter(|_| word.is_empty()),
+            has_other_answers,
+            advice,
+        );
+    }
+    all
+}
+
+fn answered(history: &History) -> usize {
+    history.ops().filter(|op| op.outcome == Outcome::Ok).count()
+}
+
+fn has_some_errors(first: &History, other: &History) -> bool {
+    (1..answered(first)).contains(&answered(other))
+        || answered(other) == answered(first) && has_other_answers(first, other)
+}
+
+fn explains_failures(first: &History, other: &History) -> bool {
+    first
+        .ops()
+        .zip(other.ops())
+        .any(|(one, two)| one.outcome != Outcome::Ok && error(first, &one) != error(other, &two))
+}
+
+fn has_other_answers(first: &History, other: &History) -> bool {
+    first.ops().zip(other.ops()).any(|(one, two)| (one.outcome, one.output) != (two.outcome, two.output))
+}
+
+/// Whether the field has answers only for operations that have none without it.
+fn adds_answers(first: &History, other: &History) -> bool {
+    let is_added = |(one, two): (Op<'_>, Op<'_>)| {
+        one.output == two.output || one.output.is_nil() || one.output == one.input
+    };
+    has_other_answers(first, other) && first.ops().zip(other.ops()).all(is_added)
+}

@@ -1,0 +1,66 @@
+//! Writes that only replace a row, as SQL's `UPDATE`. A success has found a row, and a refusal has found none.
+
+use super::deletes::count_in;
+use super::{took_effect, unclear};
+use crate::import::ImportError;
+use crate::names::is_update;
+use crate::reply::{UNMATCHED, was_found};
+use crate::{History, Op, Outcome, Value};
+
+/// Makes a transaction of each that may have succeeded, and a read of each refusal.
+pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
+    let updates = || history.ops_of(|f| is_update(&history.functions()[usize::from(f)]));
+    let is_blank = |op: &Op<'_>| {
+        op.output.is_nil() || op.output.as_list() == Some(&[]) || op.output.as_map() == Some(&[])
+    };
+    let said = || updates().filter(|op| op.outcome == Outcome::Ok && !is_blank(op));
+    // `RETURNING` answers the new value, which may be 0.
+    let are_flags =
+        said().any(|op| op.output != op.input) && said().all(|op| took_effect(op.output).is_some());
+    let flag = |op: &Op<'_>| {
+        if op.output == op.input && !are_flags {
+            Some(true)
+        } else if op.output.as_list().is_some() {
+            is_row_of(op.output, op.input).then_some(true)
+        } else {
+            took_effect(count_in(op.output))
+        }
+    };
+    let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
+    let has_found = |op: &Op<'_>| {
+        match op.outcome {
+        Outcome::Info => Ok(Some(true)),
+        Outcome::Fail => Ok(history.meta(op.index as usize).and_then(|it| it.error.as_deref()).filter(|it| *it == UNMATCHED).map(|_| false)),
+        // Redis answers `OK` or null.
+        Outcome::Ok if is_blank(op) && !(says_yes && says_no) => Ok(Some(!says_yes && op.output.is_nil())),
+        Outcome::Ok => flag(op).map(Some).ok_or_else(|| {
+            unclear(op, "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found")
+        }),
+    }
+    };
+    for (index, has_found) in
+        Result::<Vec<_>, _>::from_iter(updates().map(|op| has_found(&op).map(|it| (op.index as usize, it))))?
+    {
+        let op = history.op(index);
+        let step = |name: &str, value: Value| Value::list([name.into(), op.key.clone(), value]);
+        let steps = Value::list([step("delete", was_found(true)), step("w", op.input.clone())]);
+        match has_found {
+            Some(true) => {
+                history.set_function(index, "txn");
+                history.set_key(index, Value::Nil);
+                history.set_values(index as u32, steps);
+            }
+            Some(false) => {
+                history.set_answered(index, Value::Nil);
+                history.set_read(index, Value::Nil);
+            }
+            None => {}
+        }
+    }
+    Ok(())
+}
+
+fn is_row_of(answer: &Value, written: &Value) -> bool {
+    answer == written && took_effect(written) != Some(false)
+        || matches!(answer.as_list(), Some([only]) if is_row_of(only, written))
+}

@@ -189,7 +189,8 @@ pub(super) fn wrapped_ids(history: &History) -> Option<Doubt> {
     Some(Doubt {
         other: with_values(history, |op| Some([op.key.clone(), op.input.clone(), id(op)?])),
         advice: format!(
-            "answers such as {} are unique only as a whole. Record only the id, or pass --ignore-answers generate",
+            "answers such as {} are unique only as a whole. If the id is one part, record only the id; if it is the whole, pass \
+             --ignore-answers generate",
             example.output
         ),
     })

@@ -253,9 +253,9 @@ fn rejections(history: &History) -> Vec<usize> {
 }
 
 fn ask_for_outcome(history: &History, index: usize) -> Option<String> {
-    let word = quoted_error(history, index)?;
+    let (word, more) = (quoted_error(history, index)?, super::telling_status(history.op(index).f));
     Some(format!(
-        "if the error of operation #{index} promises that nothing happened, pass --status '{word}=fail'; if not, =info"
+        "if the error of operation #{index} promises that nothing happened, pass --status '{word}=fail'; if not, =info{more}"
     ))
 }
 

@@ -127,7 +127,7 @@ fn uncleared(history: &History, op: &Op<'_>, what: &Value) -> Doubt {
         other: super::without_effects(history),
         advice: format!(
             "operation #{} finds {what} before anybody adds it. If it was there from the beginning, clear the store before the test, or record \
-             its addition; if the store began empty, pass --initial null",
+             its addition. If it is a status or a printed value, record it as an `error` or as JSON. Otherwise pass --initial null",
             op.index
         ),
     }

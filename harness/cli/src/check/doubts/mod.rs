@@ -229,6 +229,19 @@ fn word(answer: &Value) -> String {
     answer.as_str().map_or_else(|| answer.to_string(), str::to_owned).replace('\'', r"'\''")
 }
 
+/// What to pass before `=fail` is considered. A failure says nothing of the state, but the refusals of these functions may.
+fn telling_status(f: &str) -> &'static str {
+    match usual_name(&plain_name(f)) {
+        Some("cas") => {
+            ". But if it says that the condition was false, pass =mismatch, so that this is judged"
+        }
+        Some("dequeue" | "delete" | "delete-range") => {
+            ". But if it says that there was nothing, pass =not-found, so that this is judged"
+        }
+        _ => "",
+    }
+}
+
 fn without_effect(history: &History, strange: &[Op<'_>]) -> Option<Doubt> {
     let first = strange.first()?;
     let word = word(first.output);
@@ -241,7 +254,7 @@ fn without_effect(history: &History, strange: &[Op<'_>]) -> Option<Doubt> {
     } else if first.f == "write" && *first.output == Value::Int(0) {
         ". If it means that the row was missing, pass --function NAME=put-if-present or record a read of null instead: a failure says nothing of the row"
     } else {
-        ""
+        telling_status(first.f)
     };
     Some(Doubt {
         other: unanswered(history, &Vec::from_iter(strange.iter().map(|op| op.index as usize))),

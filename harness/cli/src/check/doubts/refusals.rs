@@ -49,6 +49,14 @@ pub(super) fn by_form(
             || ops[0].f != "generate" && ops.iter().any(|op| op.output != op.input)
     });
     functions.retain(|_, ops| ops.iter().any(|op| op.output != ops[0].output));
+    // The false of a set says that it needed no change.
+    let is_of_set =
+        history.ops().any(|op| op.f == "remove" || op.f == "read" && op.output.as_list().is_some());
+    let is_flag = |op: &Op<'_>| {
+        matches!(op.output, Value::Bool(_) | Value::Int(0..=1)) || op.output == op.input || op.output.is_nil()
+    };
+    functions
+        .retain(|_, ops| !(is_of_set && matches!(ops[0].f, "add" | "remove") && ops.iter().all(is_flag)));
     let is_declared = |op: &Op<'_>| !meanings.is_empty() && matches!(op.f, "write" | "add" | "remove");
     let mut groups: Vec<Vec<Op<'_>>> = Vec::new();
     for (ops, form) in

@@ -194,3 +194,10 @@ fn one_of_two_deletes_may_answer_the_same_whatever_it_finds() {
     });
     judges(Map("get"), write, "");
 }
+
+#[test]
+fn a_set_that_drops_what_it_calls_present_is_convicted() {
+    let adds = String::from_iter((11..=18).map(|at| format!("add|{at}|{}|{at}0|{at}1\n", at < 14)));
+    let table = format!("f|input|output|start|end\n{adds}read||[11,12,13]|200|201\n");
+    assert_eq!(super::valid(&table, "--model set"), Ok(super::Valid::No));
+}

@@ -141,7 +141,7 @@ pub(super) fn other_functions(history: &History, by: &By) -> Option<String> {
     };
     let other = history.functions().iter().find(|f| by.model() == "ordered-map" && !is_known(f))?;
     Some(format!(
-        "`{other}` is no function of a map; pass --function {other}=NAME, such as write, put-if-absent, put-if-present or delete-range"
+        "`{other}` is no function of a map; pass --function {other}=NAME, such as write, put-if-absent, put-if-present, scan, delete-range or txn"
     ))
 }
 

@@ -32,6 +32,13 @@ pub(in crate::check) fn judge_clears(
     let (Some(silent), Some(other), Valid::Yes, false) = (silent, other, verdict.valid, is_ignored) else {
         return Ok(verdict);
     };
+    // A status has told those that found nothing from the others, and kept no more.
+    if is_declared && completed(history).all(|op| op.output.is_nil() || op.output.as_list() == Some(&[])) {
+        return Err(format!(
+            "--answers removed: operation #{} answers neither rows nor their number; record one of the two",
+            silent.index
+        ));
+    }
     // Go writes null for an empty list, and leaves out a count of 0.
     let none = if other.output.as_int().is_some() { Value::Int(0) } else { Value::list([]) };
     let filled = |op: &Op<'_>| {

@@ -148,6 +148,7 @@ pub(super) fn settle(
     let of_success: [(bool, Finder<'_>); _] = [
         (has_failures, &|history| errors::failed_misses(history, origins, by.model())),
         (has_failures, &errors::failed_mismatches),
+        (!initial.is_nil() && !case.ignores("read"), &|history| reads::nil_as_missing(history, origins)),
         (!is_of_jepsen(history), &errors::rejecting_answers),
         (has_amounts, &|history| {
             arguments::takes_nothing(history).then(|| arguments::unused_amounts(history))?

@@ -380,3 +380,20 @@ pub(super) fn expected_versions(history: &History) -> Option<Doubt> {
         ),
     })
 }
+
+/// Knossos ignores a read of nil beside another initial value, but a recorder with other names than Jepsen's may mean a missing row.
+pub(super) fn nil_as_missing(history: &History, origins: &Origins) -> Option<Doubt> {
+    (history.nil_reads_may_be_unknown
+        && !is_of_jepsen(history)
+        && origins.has(|f| !matches!(f, "read" | "write" | "cas" | "txn")))
+    .then_some(())?;
+    let first = history.ops().find(|op| op.f == "read" && op.outcome == Outcome::Ok && op.output.is_nil())?;
+    let mut other = history.clone();
+    other.nil_reads_may_be_unknown = false;
+    let advice = format!(
+        "the history is valid only if reads of nil such as #{} say nothing, as in Knossos. If so, pass --ignore-answers read; if \
+         they found no row, record `:found false` with them",
+        first.index
+    );
+    Some(Doubt { other, advice })
+}

@@ -143,3 +143,22 @@ fn bounds_that_miss_all_keys_are_refused() {
     assert!(valid(&table, "").unwrap_err().contains("no range holds a key"));
     assert_eq!(valid(&table.replace('%', ""), ""), Ok(Valid::No));
 }
+
+#[test]
+fn a_status_does_not_say_that_a_range_was_empty() {
+    let table = "f|key|input|output|start|end\nput|1|7||0|1\ndelete-range||[0,5]|some|2|3\ndelete-range||[0,5]|none|4|5\n";
+    let refusal = valid(table, "--status none=not-found --status some=ok --answers removed").unwrap_err();
+    assert!(refusal.contains("neither rows nor their number"), "{refusal}");
+}
+
+#[test]
+fn nil_in_edn_may_be_a_missing_row_beside_an_initial_value() {
+    let call = |f: &str, value: &str| {
+        String::from_iter(
+            ["invoke", "ok"].map(|kind| format!("{{:type :{kind}, :process 0, :f :{f}, :value {value}}}\n")),
+        )
+    };
+    let history = call("put", "1").repeat(40) + &call("get", "nil");
+    assert!(valid(&history, "--initial 0").unwrap_err().contains("Knossos"));
+    assert_eq!(valid(&history, "--initial 0 --ignore-answers read"), Ok(Valid::Yes));
+}

@@ -33,7 +33,7 @@ impl Omissions {
         for (calls, name) in self.0.iter().zip(history.functions().to_vec()) {
             let f = meant(&name).unwrap_or(&name);
             let value_is_argument = f == "cas" || f != "txn" && CHANGES.contains(&f);
-            let applies = value_is_argument || matches!(f, "read" | "dequeue" | "txn");
+            let applies = value_is_argument || matches!(f, "read" | "dequeue" | "txn" | "echo");
             for &(index, has_value) in
                 calls.without.iter().filter(|_| applies && calls.with_output >= CALLS_MIN)
             {

@@ -381,11 +381,11 @@ pub(super) fn expected_versions(history: &History) -> Option<Doubt> {
     })
 }
 
-/// Knossos ignores a read of nil beside another initial value, but a recorder with other names than Jepsen's may mean a missing row.
+/// Knossos ignores a read of nil beside another initial value, but a recorder with keys or with other names than Jepsen's may mean a missing row.
 pub(super) fn nil_as_missing(history: &History, origins: &Origins) -> Option<Doubt> {
     (history.nil_reads_may_be_unknown
         && !is_of_jepsen(history)
-        && origins.has(|f| !matches!(f, "read" | "write" | "cas" | "txn")))
+        && (history.is_keyed() || origins.has(|f| !matches!(f, "read" | "write" | "cas" | "txn"))))
     .then_some(())?;
     let first = history.ops().find(|op| op.f == "read" && op.outcome == Outcome::Ok && op.output.is_nil())?;
     let mut other = history.clone();

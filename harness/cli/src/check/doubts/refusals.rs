@@ -49,14 +49,6 @@ pub(super) fn by_form(
             || ops[0].f != "generate" && ops.iter().any(|op| op.output != op.input)
     });
     functions.retain(|_, ops| ops.iter().any(|op| op.output != ops[0].output));
-    // The false of a set says that it needed no change.
-    let is_of_set =
-        history.ops().any(|op| op.f == "remove" || op.f == "read" && op.output.as_list().is_some());
-    let is_flag = |op: &Op<'_>| {
-        matches!(op.output, Value::Bool(_) | Value::Int(0..=1)) || op.output == op.input || op.output.is_nil()
-    };
-    functions
-        .retain(|_, ops| !(is_of_set && matches!(ops[0].f, "add" | "remove") && ops.iter().all(is_flag)));
     let is_declared = |op: &Op<'_>| !meanings.is_empty() && matches!(op.f, "write" | "add" | "remove");
     let mut groups: Vec<Vec<Op<'_>>> = Vec::new();
     for (ops, form) in
@@ -100,10 +92,17 @@ pub(super) fn by_form(
         .map(|indices| (history.op(indices[0]), failed(history, indices)))
         .find(|it| is_valid(&it.1))?;
     let (f, word) = (origins.name(&first), super::word(first.output));
+    let is_of_set = matches!(first.f, "add" | "remove")
+        && history.ops().any(|op| op.f == "read" && op.output.as_list().is_some());
     // `--status` applies to all functions.
     let is_shared =
         other.ops().any(|op| op.outcome == Outcome::Ok && is_change(&op) && op.output == first.output);
     let remedy = match (first.output == first.input || is_shared) && !first.output.is_nil() {
+        _ if is_of_set && matches!(first.output, Value::Bool(false) | Value::Int(0)) => {
+            format!(
+                "If that says that the set needed no change, pass --answers changed; if the request was rejected, --status {word}=fail"
+            )
+        }
         true => "If so, record true or false as its `output`; if not, pass --literal".to_owned(),
         false => {
             format!("If so, pass --status '{word}=fail', in which a * stands for any text; if not, --literal")

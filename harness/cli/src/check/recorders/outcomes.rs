@@ -196,8 +196,10 @@ fn one_of_two_deletes_may_answer_the_same_whatever_it_finds() {
 }
 
 #[test]
-fn a_set_that_drops_what_it_calls_present_is_convicted() {
+fn the_false_of_a_set_may_be_its_flag_or_a_rejection() {
     let adds = String::from_iter((11..=18).map(|at| format!("add|{at}|{}|{at}0|{at}1\n", at < 14)));
     let table = format!("f|input|output|start|end\n{adds}read||[11,12,13]|200|201\n");
-    assert_eq!(super::valid(&table, "--model set"), Ok(super::Valid::No));
+    assert!(super::valid(&table, "--model set").unwrap_err().contains("--answers changed"));
+    assert_eq!(super::valid(&table, "--model set --answers changed"), Ok(super::Valid::No));
+    assert_eq!(super::valid(&table, "--model set --status false=fail"), Ok(super::Valid::Yes));
 }

@@ -161,7 +161,15 @@ fn of_function(
     let has_flags = is_change && notation.status_of("false") == Some(NOT_FOUND);
     let is_alone = has_flags && all.clone().all(|op| *op.output == yes || *op.output == no);
     let is_unset = has_flags && all.clone().all(|op| *op.output == no);
-    let is_void = all.clone().all(|op| op.output.is_nil());
+    // A recorder may put exceptions where a function answers nothing otherwise.
+    let is_failure = |op: &Op<'_>| {
+        op.output.as_str().is_some_and(|it| {
+            it.contains("Error")
+                || it.contains("Exception")
+                || matches!(notation.status_of(it), Some("fail" | "info"))
+        })
+    };
+    let is_void = all.clone().all(|op| op.output.is_nil() || is_failure(&op));
     // Where a `cas` says yes and no in other ways, its null is not just a missing answer.
     let is_third_answer = f == "cas"
         && [true, false].iter().all(|&it| all.clone().any(|op| took_effect(op.output) == Some(it)));

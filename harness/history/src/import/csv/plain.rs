@@ -157,8 +157,8 @@ impl Plain for Rows {
         if has_input && input.is_nil() && !value.is_nil() {
             return None;
         }
-        // What a failure answers is kept as its error.
-        if outcome == Outcome::Fail && (!output.is_nil() || matches!(value, Value::Str(_) | Value::Bool(_))) {
+        // What an operation that is not `ok` answers is kept as its error.
+        if outcome != Outcome::Ok && (!output.is_nil() || matches!(value, Value::Str(_) | Value::Bool(_))) {
             return None;
         }
         let may_have_text = pool.has_names();

@@ -26,6 +26,8 @@ pub struct Budget {
     // Set when somebody else has the answer.
     ended: Arc<AtomicBool>,
     held: Arc<AtomicU64>,
+    /// Whether the caller only wants to know if the history is valid, so that no time goes into small or further anomalies.
+    pub(crate) is_brief: bool,
     /// Bytes that a search may hold beside the history.
     pub memory_bytes: u64,
     /// Threads that a check may use.
@@ -39,6 +41,7 @@ impl Default for Budget {
             stop: Arc::default(),
             ended: Arc::default(),
             held: Arc::default(),
+            is_brief: false,
             memory_bytes: 2 << 30,
             threads: usize::MAX,
         }

@@ -2,7 +2,7 @@
 
 pub use crate::bench::cliffs::{Family, families};
 pub use crate::linear::{REENTRANT, hardest_advice};
-pub use crate::txn::rows::check_counts;
+pub use crate::txn::rows::{check_counts, has_order_of_processes};
 pub use crate::txn::verify::ROW_KINDS;
 
 use squall_history::History;
@@ -31,4 +31,11 @@ pub fn has_rows(history: &History) -> bool {
 /// Whether it does so, or its initial value is a map of rows.
 pub fn is_of_rows(history: &History, initial: &squall_history::Value) -> bool {
     crate::txn::rows::is_of_rows(history, initial)
+}
+
+/// The same budget for a check of which only the verdict counts. Its anomalies may be large, or few.
+pub fn only_for_verdict(budget: &Budget) -> Budget {
+    let mut brief = budget.clone();
+    brief.is_brief = true;
+    brief
 }

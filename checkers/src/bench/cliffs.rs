@@ -120,6 +120,30 @@ mod tests {
     }
 
     #[test]
+    fn a_store_with_weaker_isolation_is_convicted_although_its_anomalies_are_many() {
+        use transactions::store;
+        for family in [
+            Family {
+                name: "",
+                by: By::Consistency("serializable"),
+                subject: || store(Data::SameRows, Isolation::Snapshots),
+            },
+            Family {
+                name: "",
+                by: By::Consistency("snapshot-isolation"),
+                subject: || store(Data::SameRows, Isolation::ReadCommitted),
+            },
+        ] {
+            for seed in 1..=3 {
+                let history = family.history(5_000, 2, false, seed);
+                let verdict = family.judge(&history, true, &Budget::default());
+                assert_eq!(verdict.valid, Valid::No, "{:?}, seed {seed}: {:?}", family.by, verdict.reason);
+                assert_eq!(crate::txn::verify::verify(&history, &verdict.certificate.unwrap()), Ok(()));
+            }
+        }
+    }
+
+    #[test]
     fn every_family_is_decided_rightly_with_a_certificate_that_is_accepted() {
         for family in families() {
             for (unanswered, is_broken) in [(0, false), (10, false), (0, true), (10, true)] {

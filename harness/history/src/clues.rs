@@ -4,8 +4,8 @@ use crate::Value;
 use crate::fields::{Field, field};
 use crate::object::Object;
 
-/// More skipped fields than these are not remembered.
-const SKIPPED_MAX: usize = 64;
+/// Of further skipped fields than these, only the first is remembered.
+pub const SKIPPED_MAX: usize = 64;
 
 /// A field that is renamed to this is kept under that name in the `meta` of its operation.
 pub const KEPT: &str = "squall/kept";
@@ -43,13 +43,17 @@ pub struct Clues {
     pub has_units: bool,
     /// An operation has an error but no outcome, which then counts as unknown.
     pub has_bare_errors: bool,
+    /// A cell of a table such as `1.10` or `1e1`, which equals a number that is written otherwise.
+    pub respelled: Option<String>,
+    /// A number has too many digits, and is kept as a text.
+    pub has_inexact: bool,
     /// The field from which ends were calculated, and the nanoseconds of its unit if the name has one.
     pub duration: Option<(String, Option<u64>)>,
 }
 
 impl Clues {
     pub(crate) fn note_skipped(&mut self, name: &str) {
-        if self.skipped.len() < SKIPPED_MAX && self.skipped.iter().all(|it| it != name) {
+        if self.skipped.len() <= SKIPPED_MAX && self.skipped.iter().all(|it| it != name) {
             self.skipped.push(name.to_owned());
         }
     }

@@ -1,13 +1,13 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
-pub use crate::clues::{Clues, KEPT};
+pub use crate::clues::{Clues, KEPT, SKIPPED_MAX};
 pub use crate::float::refuse_rounded_integers;
 pub use crate::import::answers::{
     answer_values, is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent, names_outage,
 };
 pub use crate::names::is_swap;
 pub use crate::notation::Notation;
-pub use crate::reply::{CREATED, DECLINED, MISSED, UNMATCHED};
+pub use crate::reply::{CREATED, DECLINED, MISSED, UNMATCHED, was_found};
 pub use crate::runlog::append::{LogEnd, read_log_to_end};
 
 /// Whether the file of a history said of a read that there was no row, and not just that the value was nil.
@@ -71,14 +71,26 @@ pub fn without_sessions(mut history: crate::History) -> crate::History {
     history
 }
 
-/// A copy in which events with equal times keep the order of their operations if their process is `ordered`.
+/// A copy in which the `ordered` processes keep their order, although times are equal or were widened by `clock_error` nanoseconds.
 pub fn with_ordered_ties(
     history: &crate::History,
     ordered: impl Fn(crate::ProcessId) -> bool,
+    clock_error: u64,
 ) -> crate::History {
     let mut copy = history.clone();
+    if clock_error > 0 {
+        copy.take_clock_of(&ordered, clock_error);
+    }
     copy.order_ties(ordered);
     copy
+}
+
+/// The same history with times that alone give the order of its events. `None` if operations of one process overlap.
+pub fn with_separate_times(mut history: crate::History) -> Option<crate::History> {
+    if history.clues.lines_break_ties {
+        history.separate_ties();
+    }
+    history.has_ties_in_a_process().is_ok().then_some(history)
 }
 
 /// What reading the file of a history has left out or assumed.

@@ -22,11 +22,18 @@ pub struct Notation {
     pub(crate) absent: Option<Value>,
     /// The rows before the first operation, as a map, if the user has named any.
     pub(crate) initial: Value,
+    /// Whether cells of tables such as `1.10` are texts.
+    pub(crate) keeps_spelling: bool,
 }
 
 /// That of a history for which the user has said nothing.
-pub(crate) static USUAL: Notation =
-    Notation { fields: Vec::new(), statuses: Vec::new(), absent: None, initial: Value::Nil };
+pub(crate) static USUAL: Notation = Notation {
+    fields: Vec::new(),
+    statuses: Vec::new(),
+    absent: None,
+    initial: Value::Nil,
+    keeps_spelling: false,
+};
 
 impl Notation {
     /// Each pair has a name in the history and the one to read it as. The error says which of the latter is unknown.
@@ -53,7 +60,7 @@ impl Notation {
                 STATUSES.join(", ")
             ));
         }
-        Ok(Notation { fields, statuses, absent, initial: Value::Nil })
+        Ok(Notation { fields, statuses, absent, ..Notation::default() })
     }
 
     /// The same, for a history that begins with these rows: answers may have their values although nobody writes them.
@@ -80,6 +87,12 @@ impl Notation {
     pub fn with_status(&self, word: &str, status: &str) -> Option<Notation> {
         let statuses = || [&self.statuses[..], &[(word.to_owned(), status.to_owned())]].concat();
         self.status_of(word).is_none().then(|| Notation { statuses: statuses(), ..self.clone() })
+    }
+
+    /// The same, but a cell of a table is a text if its number could be written more simply.
+    #[must_use]
+    pub fn keeping_spelling(&self) -> Notation {
+        Notation { keeps_spelling: true, ..self.clone() }
     }
 
     /// The same, but it infers no value for a missing row, so that an export has the verdicts of its source.

@@ -51,7 +51,7 @@ pub(crate) const CHANGES: [&str; 11] = [
 pub(crate) const DECLINABLE: [&str; 5] = ["acquire", "release", "enqueue", "transfer", "insert"];
 
 /// The answer of a delete that says whether there was a row.
-pub(crate) fn was_found(found: bool) -> Value {
+pub fn was_found(found: bool) -> Value {
     Value::map(vec![("found".into(), found.into())])
 }
 
@@ -104,6 +104,8 @@ pub(crate) struct Told {
     pub delete_omits: bool,
     /// The same for a `pop` or `getdel`.
     pub take_omits: bool,
+    /// The same for a read, whose recorder thus leaves out nulls.
+    pub read_omits: bool,
     /// Another function than `cas` has returned `ok: true`, so `ok: false` is not just its default.
     pub has_successes: bool,
     /// The `{}` of a read was taken for an answer without parts.
@@ -203,16 +205,17 @@ impl Replies {
         let unclear = self.documents.iter().filter(was_misread).min();
         unclear.map_or(Ok(told), |document| {
             Err(ImportError::Unclear(format!(
-                "the value {document} looks like the parts of an answer; put the lines in the order of time, so that it is written \
-                 before it is read"
+                "the value {document} looks like the parts of an answer; record each answer that has it as {{\"found\": true, \"value\": \
+                 VALUE}}"
             )))
         })
     }
 
     /// Notes that a completed `f` has no field for its answer.
     pub fn note_omission(&self, f: &str) {
-        if let Some(meant @ ("delete" | "dequeue")) = meant(f) {
+        if let Some(meant @ ("delete" | "dequeue" | "read")) = meant(f) {
             self.tell(|told| {
+                told.read_omits |= meant == "read";
                 told.take_omits |= is_take(f);
                 told.delete_omits |= meant == "delete" && !is_take(f);
             });

@@ -17,6 +17,9 @@ pub(super) enum Data {
     Registers,
     /// Transactions also delete rows, and select them by key and value.
     Rows,
+    /// The same, but the keys are never replaced.
+    #[cfg(test)]
+    SameRows,
     /// Single reads, writes, deletes and scans of 32 keys.
     Map,
 }
@@ -71,7 +74,11 @@ fn single(versions: &mut Versions, turn: &mut Turn<'_>) -> Played {
 }
 
 fn transaction(versions: &mut Versions, turn: &mut Turn<'_>, data: Data, isolation: Isolation) -> Played {
-    let first = i64::from(turn.number / KEY_LIFE);
+    let (data, first) = match data {
+        #[cfg(test)]
+        Data::SameRows => (Data::Rows, 0),
+        _ => (data, i64::from(turn.number / KEY_LIFE)),
+    };
     let (mut own, mut asked, mut answered) = (BTreeMap::<i64, Value>::new(), Vec::new(), Vec::new());
     for number in 0..=turn.roll(4) {
         let snapshot = match isolation {

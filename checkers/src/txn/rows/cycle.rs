@@ -20,6 +20,8 @@ use crate::{Anomaly, Budget};
 
 /// Cycles are looked for among at most this many transactions.
 const MEMBERS_MAX: usize = 200;
+/// So many transactions outside of a cycle are named.
+const NAMED_MAX: usize = 6;
 
 #[derive(Clone, Copy, Debug)]
 struct Edge<'a> {
@@ -63,10 +65,25 @@ pub(crate) fn explain(check: &str, table: &Table, members: &[u32], rules: Rules,
     });
     let is_chosen = |edge: &Edge<'_>| part.versions[edge.key as usize].len() > 1;
     if cycle.iter().any(|edge| matches!(edge.kind, Kind::Ww | Kind::Wr | Kind::Rw) && is_chosen(edge)) {
-        anomaly.explanation.push_str(" Every other order of these writes has a cycle too.");
+        anomaly.explanation.push_str(&other_orders(&part, &cycle, violated));
     }
     anomaly.operations = all();
     anomaly
+}
+
+/// Says that no other order of versions helps, and what the cycles of those orders need beside this one's transactions and edges.
+fn other_orders(part: &Table, cycle: &[Edge<'_>], violated: Rules) -> String {
+    let outside = (0..).zip(&part.txns).filter(|(t, _)| cycle.iter().all(|edge| edge.from != *t));
+    let mut needs = Vec::from_iter(outside.map(|(_, txn)| format!("#{}", txn.index)).take(NAMED_MAX + 1));
+    needs.get_mut(NAMED_MAX).into_iter().for_each(|last| "others".clone_into(last));
+    let lacks = |kind| cycle.iter().all(|edge| edge.kind != kind);
+    if violated.realtime && lacks(Kind::Realtime) {
+        needs.push("real time".to_owned());
+    } else if !violated.realtime && violated.sessions && lacks(Kind::Process) {
+        needs.push("the order of processes".to_owned());
+    }
+    let given = if needs.is_empty() { String::new() } else { format!(", given {}", needs.join(", ")) };
+    format!(" Every other order of these writes has a cycle too{given}.")
 }
 
 /// A read of an answered transaction that no version explains.

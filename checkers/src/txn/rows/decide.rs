@@ -52,6 +52,8 @@ pub(crate) struct Rows {
     /// Whether a range is deleted without an answer that names its rows. That counts as a write of every key in it, which is the same
     /// only if transactions run one at a time.
     has_clears: bool,
+    /// Whether a key is deleted without an answer that says what was there.
+    has_blind_deletes: bool,
     /// Whether a violation is shown by more than its first anomaly.
     pub shows_all: bool,
     /// The history as plain reads and writes: without and with the rows that predicates missed.
@@ -139,6 +141,7 @@ impl Rows {
             check,
             is_single,
             has_clears: clears > 0,
+            has_blind_deletes: entries.iter().any(Entry::deletes_blindly),
             shows_all: false,
             items: Default::default(),
         })
@@ -146,6 +149,11 @@ impl Rows {
 
     pub fn len(&self) -> usize {
         self.table.txns.len()
+    }
+
+    /// The table, unless a single read is already an anomaly.
+    pub(super) fn sound_table(&self) -> Option<&Table> {
+        self.findings.iter().next().is_none().then_some(&self.table)
     }
 
     /// The answer, and its proof if it has one.
@@ -214,9 +222,21 @@ impl Rows {
             }
             Outcome::Spent(why) => {
                 let why = why.map_or("it took too many steps".to_owned(), |why| why.to_string());
-                (Answer::Undecided(format!("the search for an order was cut short: {why}; {ADVICE}")), None)
+                let advice = self.advice(rules);
+                (Answer::Undecided(format!("the search for an order was cut short: {why}; {advice}")), None)
             }
         }
+    }
+
+    fn advice(&self, rules: Rules) -> String {
+        let of_deletes =
+            if self.has_blind_deletes { "; let each delete answer whether it found a row" } else { "" };
+        let of_time = match rules.shape {
+            _ if rules.realtime || !self.reading.realtime => "",
+            Shape::Serial => "; `strict-serializable` is much easier, if the store promises it",
+            _ => "; `strong-snapshot-isolation` is much easier, if the store promises it",
+        };
+        format!("{ADVICE}{of_deletes}{of_time}")
     }
 
     /// The anomaly of `members`, and then those of later transactions, which may be of other kinds.
@@ -239,7 +259,8 @@ impl Rows {
             anomaly
         };
         let (mut all, mut last) = (vec![named(&self.table, &members)], members);
-        let searches = if self.shows_all { (SAMPLED_TXNS / self.len()).min(SAMPLES_MAX) } else { 0 };
+        let searches =
+            if self.shows_all && !budget.is_brief { (SAMPLED_TXNS / self.len()).min(SAMPLES_MAX) } else { 0 };
         for _ in 0..searches {
             let rest = self.table.reading_from(last.last().map_or(0, |&t| t + 1));
             let Outcome::Impossible(members) = search(&rest, rules, Patience::Brief, budget) else { break };
@@ -264,7 +285,7 @@ impl Rows {
             let (plain, dropped) = as_items(&self.table, misses);
             (ModelDecider::of_plain(plain, self.reading.realtime, self.check), dropped)
         });
-        let is_sound = self.findings.iter().next().is_none();
+        let is_sound = self.sound_table().is_some();
         match items.decide(wanted, budget) {
             Some(Answer::Violated(anomalies)) => return Answer::Violated(anomalies),
             Some(Answer::Holds(_)) if *dropped == 0 && is_sound => return Answer::Holds(None),

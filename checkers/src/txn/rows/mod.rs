@@ -20,6 +20,7 @@ mod search;
 mod sources;
 mod steps;
 mod table;
+mod tied;
 
 pub use counted::check_counts;
 pub(crate) use cycle::explain;
@@ -30,3 +31,4 @@ pub(crate) use rules::{Rules, Shape};
 pub(crate) use search::{Moment, Outcome, Patience, search};
 pub(crate) use steps::{Entry, Step, has_rows, is_of_rows};
 pub(crate) use table::{Initial, Table};
+pub use tied::has_order_of_processes;

@@ -4,12 +4,18 @@
 
 use super::rules::{Fresh, Rules};
 use super::search::{Outcome, Patience, search};
-use super::sources::{Sources, Time};
+use super::sources::{Sources, Time, only_source};
 use super::table::{ABSENT, Demand, Read, Seen, Table, Wanted};
 use crate::Budget;
+use crate::txn::causal::columns::INITIAL;
 
 /// The most parts that are tried to make one smaller.
 const ATTEMPTS: usize = 300;
+/// The consecutive transactions of a stretch, and the most that it has beside them.
+const STRETCH: u32 = 24;
+const STRETCH_SOURCES_MAX: usize = 100;
+/// A table of this size has no stretches, so that a stretch has none itself.
+const STRETCH_TABLE_MIN: u32 = STRETCH + STRETCH_SOURCES_MAX as u32;
 
 /// The table of `members`, which are ascending positions.
 pub(super) fn restricted(table: &Table, members: &[u32], rules: Rules) -> Table {
@@ -63,6 +69,26 @@ pub(super) fn impossible(table: &Table, members: &[u32], rules: Rules, budget: &
         Outcome::Impossible(within) => Some(within.into_iter().map(|at| members[at as usize]).collect()),
         Outcome::Order(_) | Outcome::Spent(_) => None,
     }
+}
+
+/// Overlapping stretches of the table, each with the only writers of what it read. An anomaly usually lies within one.
+pub(super) fn stretches(table: &Table) -> impl Iterator<Item = Vec<u32>> {
+    let all = table.txns.len() as u32;
+    let start = table.reads.iter().position(|reads| !reads.is_empty()).unwrap_or(0) as u32;
+    let firsts = (start..all).step_by(STRETCH as usize / 2).take_while(move |_| all > STRETCH_TABLE_MIN);
+    firsts.map(move |first| {
+        let readers = first..all.min(first + STRETCH);
+        let sources = readers.clone().flat_map(|reader| {
+            table.reads[reader as usize].iter().filter_map(move |read| match read.seen {
+                Seen::One(demand) => only_source(table, reader, demand).filter(|&it| it != INITIAL),
+                Seen::Misses { .. } => None,
+            })
+        });
+        let mut members = Vec::from_iter(readers.chain(sources.take(STRETCH_SOURCES_MAX)));
+        members.sort_unstable();
+        members.dedup();
+        members
+    })
 }
 
 /// As few of `members`, which have no order, as still have none; and a writer of each value that they read.

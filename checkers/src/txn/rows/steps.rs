@@ -41,6 +41,19 @@ impl<'a> Entry<'a> {
         let &Op { index, process, outcome, invoked, completed, .. } = op;
         Entry { txn: Txn { index, process, outcome, invoked, completed }, steps }
     }
+
+    /// Whether it was answered, and deletes a key before it has read anything.
+    pub(super) fn deletes_blindly(&self) -> bool {
+        let mut has_looked = false;
+        let is_blind = |step: &Step<'_>| match step {
+            Step::Write(_, value) => value.is_nil() && !has_looked,
+            _ => {
+                has_looked = true;
+                false
+            }
+        };
+        self.txn.committed() && self.steps.iter().any(is_blind)
+    }
 }
 
 /// Why an operation cannot be read.
@@ -181,7 +194,7 @@ impl Reader {
         };
         rows.filter(|rows| rows.iter().all(|(_, value)| !value.is_nil())).ok_or_else(|| {
             Unreadable::Misfit(format!(
-                "expected rows as a map or a list of [key, value], each with a value, found {written}"
+                "expected rows as a map or a list of [key, value], each with a value, or [] for none, found {written}"
             ))
         })
     }

@@ -170,7 +170,13 @@ fn judge(
     if history.is_empty() {
         return Err(Problem::Refused("no operations: there is nothing to check".to_owned()));
     }
-    if let Some(error) = read::without_values(&history) {
+    if let Some(error) = read::without_values(&history).or_else(|| read::with_too_many_fields(&history)) {
+        return Err(Problem::Refused(error));
+    }
+    if let Held::General(history) = &history
+        && let Some(error) =
+            read::with_unordered_numbers(history, by.is_some_and(|by| by.model() == "priority-queue"))
+    {
         return Err(Problem::Refused(error));
     }
     if let Some(error) = read::of_own_workload(&history).filter(|_| by.is_none()) {
@@ -206,6 +212,11 @@ fn judge(
     let (by, verdict) =
         judged.map_err(|why| Problem::Refused(rereading.remedy(chosen, &again).unwrap_or(why)))?;
     let mut verdict = rereading.settle((chosen, &by), verdict, &again).map_err(Problem::Refused)?;
+    // A reading that a limit has cut short rules nothing out.
+    if let Some(reason) = limits.reached().filter(|_| verdict.valid != Valid::Unknown) {
+        verdict =
+            Verdict::unknown(&verdict.check, format!("{reason} again, to rule out another meaning of it"));
+    }
     let mut said = std::collections::HashSet::new();
     warnings.retain(|warning| said.insert(warning.clone()));
     if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {

@@ -48,6 +48,6 @@ pub use command::check;
 pub(crate) use command::check_renaming;
 pub(crate) use option_hints::hint as peer_hint;
 pub(crate) use read::not_understood;
-pub(crate) use rereading::lost_in_export;
+pub(crate) use rereading::{lost_in_export, lost_in_table};
 pub(crate) use source::Source;
 pub use workload::{Setting, WORKLOADS, WorkloadEntry};

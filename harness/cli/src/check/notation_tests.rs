@@ -33,7 +33,7 @@ fn judged(text: &str, flags: &str) -> Result<(Valid, String), String> {
     Ok((answer.valid, answer.warnings.join("; ")))
 }
 
-fn read(text: &str, renames: &Renames) -> History {
+pub(super) fn read(text: &str, renames: &Renames) -> History {
     let options = Options::default();
     let reader = Reader::new(&options).renaming(renames.pairs()).with_notation(&renames.notation);
     reader.read(text.as_bytes()).unwrap().imported.history.general()
@@ -302,7 +302,7 @@ fn what_may_be_another_notation_is_refused() {
                 json!({"f": "get", "key": 5, "value": {"exists": false}}),
                 json!({"f": "put", "key": 5, "value": {"exists": false}}),
             ],
-            "order of time",
+            "record each answer",
         ),
         (
             vec![

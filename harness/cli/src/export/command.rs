@@ -7,13 +7,13 @@ use std::path::Path;
 use clap::ValueEnum;
 use squall_engine::run::LOG_FILE;
 use squall_history::import::{self, Format};
-use squall_history::internal::{clues, is_empty_text_unclear, without_sessions};
+use squall_history::internal::{clues, is_empty_text_unclear, with_separate_times, without_sessions};
 use squall_history::{History, export as forms};
 use squall_reports::Document;
 
 use super::unpack::unpack;
 use crate::args::{ExportArgs, Renames};
-use crate::check::{Source, lost_in_export, not_understood};
+use crate::check::{Source, lost_in_export, lost_in_table, not_understood};
 use crate::output::{quietly, say};
 use crate::store::find_run;
 use crate::{Exit, Refused, store};
@@ -64,13 +64,18 @@ pub(crate) fn export_renaming(args: &ExportArgs, renames: &Renames) -> anyhow::R
     if args.to != To::Perfetto && format != Format::RunLog && !renames.is_literal {
         let again = |renames: &Renames, clock_error| Some(read(renames, clock_error).ok()?.history.general());
         let loss = not_understood(&unknown_fields, &renames.ignored_fields)
-            .or_else(|| lost_in_export(&history, format, renames, &again));
+            .or_else(|| lost_in_export(&history, format, renames, &again))
+            .or_else(|| lost_in_table(&history, renames).filter(|_| args.to == To::Csv));
         loss.map_or(Ok(()), |why| Err(refuse(why)))?;
         // A reader of the export would take assigned processes for sessions.
         if clues(&history).has_assigned_processes
             && history.ops().any(|op| op.process != history.op(0).process)
         {
             history = without_sessions(history);
+        }
+        if args.to == To::Csv {
+            let why = "operations of one process overlap, which a table cannot express; export --to jsonl, or pass --literal";
+            history = with_separate_times(history).ok_or_else(|| refuse(why.to_owned()))?;
         }
     }
     if format != Format::RunLog

@@ -585,6 +585,7 @@ impl Sink {
             _ => warn(self.untimed, "events have no time: the time of the previous event is used"),
         }
         let mut history = self.builder.finish().expect("events in the order given were checked as they came");
+        history.clues.has_inexact = self.inexact > 0;
         history.told = Told { has_events: true, ..self.replies.finish(&history)? };
         history.nil_reads_may_be_unknown =
             nil_reads_may_be_unknown && !history.told.read_finds_none && !self.is_nil_seen;

@@ -150,6 +150,7 @@ impl Spans {
             ..
         } = self;
         history.widen(clock_error);
+        history.clues.has_inexact = inexact > 0;
         let mut warnings: Vec<String> = words.warning().into_iter().collect();
         warnings.extend(jsonl::unit_warning(unit));
         if lacks_owners {
@@ -340,6 +341,12 @@ impl Spans {
                 )));
             }
             let (op, open) = (self.history.op(index), self.history.op(other).f.to_owned());
+            if (op.start, op.end) == (self.history.op(other).start, op.start) {
+                return Err(ImportError::Unclear(format!(
+                    "operation {index} ends when operation {other} of its process begins, but stands after it. Keep the lines of each \
+                     process in the order of its calls, or record finer times"
+                )));
+            }
             let source = BadEvent::StillOpen { process: op.process, f: op.f.to_owned(), open };
             return Err(ImportError::Event {
                 line: self.history.line_of(index, false).map_or(0, u64::from),

@@ -6,7 +6,8 @@
 //! back as far as that matters, which is usually a few nodes. The search is complete.
 //!
 //! Real time excludes most orders, so the search follows it even if the rules do not. If that leaves some transactions without
-//! an order, [`early`] lets some begin earlier, and the search goes on from where it is.
+//! an order, [`early`] lets some begin earlier, and the search goes on from where it is. In a history with many anomalies that
+//! excuses one after the other at great cost, so before and between its turns the search looks for a short stretch that has no order at all.
 
 mod choices;
 mod early;
@@ -14,7 +15,7 @@ mod nodes;
 mod sweep;
 
 use super::clauses::Refuted;
-use super::part::impossible;
+use super::part::{impossible, stretches};
 use super::rules::Rules;
 use super::sources::{Sources, Time};
 use super::table::{Demand, Seen, Table, Wanted};
@@ -29,6 +30,10 @@ const SUSPECTS_MAX: usize = 64;
 
 /// The work of the first turn: a base, and so much for each transaction.
 const FIRST_TURN: (u64, u64) = (100_000, 60);
+
+/// The stretches that are tried by themselves before the first turn, and for how much work of a turn one more is.
+const FIRST_STRETCHES: usize = 64;
+const STRETCH_WORK: u64 = 4_000;
 
 /// A snapshot or a commit of the transaction at this position.
 #[derive(Clone, Copy, Debug)]
@@ -75,10 +80,19 @@ pub(crate) fn search(table: &Table, rules: Rules, patience: Patience, budget: &B
     // No way to find the early transactions is quick on every history, so they take turns with more and more work.
     let (mut left, mut turn) =
         (patience.work(table.txns.len()), FIRST_TURN.0 + FIRST_TURN.1 * table.txns.len() as u64);
+    let mut stretches = stretches(table).take_while(|_| !budget.is_stopped());
+    let mut within =
+        |count| stretches.by_ref().take(count).find_map(|it| impossible(table, &it, rules, budget));
+    if let Some(txns) = within(if rules.realtime { 0 } else { FIRST_STRETCHES }) {
+        return Outcome::Impossible(txns);
+    }
     for way in Way::ALL.into_iter().cycle() {
         let nodes = Nodes::new(table, rules);
         match attempt(&nodes, way, (turn, patience.work(nodes.len())), budget) {
             Outcome::Spent(None) if nodes.has_relaxed() && turn < left => {
+                if let Some(txns) = within((turn / STRETCH_WORK) as usize) {
+                    return Outcome::Impossible(txns);
+                }
                 (left, turn) = (left - turn, turn + turn / 2)
             }
             outcome => return outcome,

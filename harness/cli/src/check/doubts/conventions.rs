@@ -24,13 +24,7 @@ pub(super) struct Scan<'a> {
 
 impl<'a> Scan<'a> {
     pub(super) fn keys(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
-        let listed = self
-            .rows
-            .as_list()
-            .unwrap_or_default()
-            .iter()
-            .map(|row| row.as_pair().map_or(row, |(key, _)| key));
-        listed.chain(self.rows.as_map().unwrap_or_default().iter().map(|(key, _)| key))
+        keys_of(self.rows)
     }
 
     fn part(&self, wanted: &str) -> Option<&'a Value> {
@@ -76,6 +70,13 @@ impl<'a> Scan<'a> {
     }
 }
 
+/// The keys of rows, which are a list or a map.
+pub(super) fn keys_of(rows: &Value) -> impl Iterator<Item = &Value> {
+    let listed =
+        rows.as_list().unwrap_or_default().iter().map(|row| row.as_pair().map_or(row, |(key, _)| key));
+    listed.chain(rows.as_map().unwrap_or_default().iter().map(|(key, _)| key))
+}
+
 /// Whether a key has an accent, or begins with a sign.
 fn is_not_plain(key: &Value) -> bool {
     key.as_str()
@@ -83,7 +84,7 @@ fn is_not_plain(key: &Value) -> bool {
 }
 
 /// The function, the key or range, and the value of an operation or of each of its steps.
-pub(super) fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a Value)> {
+pub(in crate::check) fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a Value)> {
     let step = |step: &'a Value| match step.as_list()? {
         [f, key, rest @ ..] => Some((f.as_str()?, key, rest.first().unwrap_or(&Value::Nil))),
         _ => None,
@@ -252,6 +253,25 @@ pub(super) fn without_case(history: &History) -> Option<Doubt> {
     })
 }
 
+/// SQL's `LIKE` takes `_` in a prefix for any character, and often ignores case.
+pub(super) fn patterns(history: &History) -> Option<Doubt> {
+    let has_near_miss = |scan: &Scan<'_>| {
+        let Some(prefix) = scan.part("prefix").and_then(Value::as_str) else { return false };
+        let fits = |(wanted, its): (char, char)| wanted == '_' || wanted.eq_ignore_ascii_case(&its);
+        let mut others = scan.keys().filter_map(Value::as_str).filter(|key| !key.starts_with(prefix));
+        others.any(|key| key.len() >= prefix.len() && prefix.chars().zip(key.chars()).all(fits))
+    };
+    let example = scans(history).filter(has_near_miss).nth(SYSTEMATIC - 1)?;
+    Some(Doubt {
+        other: without(history, scans(history).filter(has_near_miss).map(|it| it.op)),
+        advice: format!(
+            "scans such as #{} match {} as SQL's LIKE does: without case, or with any character for `_`. If they should, use keys \
+             that do not differ only so; if not, pass --literal",
+            example.op.index, example.range
+        ),
+    })
+}
+
 /// If no scan ever returns a key within its range, the bounds may be patterns or encoded.
 pub(super) fn unrelated_bounds(history: &History) -> Option<Doubt> {
     let example = scans(history).filter(|it| it.keys().next().is_some()).nth(SYSTEMATIC * SYSTEMATIC)?;
@@ -263,10 +283,12 @@ pub(super) fn unrelated_bounds(history: &History) -> Option<Doubt> {
                 || prefix.is_some_and(|it| !text.starts_with(it))
         })
     };
-    scans(history).all(|scan| scan.keys().all(|key| is_outside(&scan, key))).then(|| Doubt {
-other: super::without_effects(history),
-advice: format!("no scan returns a key within its range, such as {}. Write bounds as the keys are written, or pass --literal", example.range),
-})
+    scans(history).all(|scan| scan.keys().all(|key| is_outside(&scan, key))).then_some(())?;
+    let advice = format!(
+        "no scan returns a key within its range, such as {}. Write bounds as the keys are written, or pass --literal",
+        example.range
+    );
+    Some(Doubt { other: super::without_effects(history), advice })
 }
 
 /// Scans may return keys with a prefix, or as the client prints them.

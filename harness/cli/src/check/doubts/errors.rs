@@ -8,9 +8,9 @@ use squall_history::internal::{
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
-use super::reads::{HABIT_MIN, READS, error, read_of_nothing};
+use super::reads::{READS, error, read_of_nothing};
 use super::strange::CHANGES;
-use super::{Doubt, SYSTEMATIC};
+use super::{Doubt, HABIT_MIN, SYSTEMATIC};
 use crate::check::answers::{Origins, is_done};
 
 const MISMATCH: &str = "mismatch";

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use squall_history::internal::{Rewritten, rewritten, with_values};
 use squall_history::{History, NEVER, Op, Outcome, Value};
 
-use super::conventions::{scans, steps};
-use super::reads::{HABIT_MIN, without};
-use super::{Doubt, SYSTEMATIC};
+use super::conventions::{keys_of, scans, steps};
+use super::reads::without;
+use super::{Doubt, HABIT_MIN, SYSTEMATIC};
 
 /// Rows that are found before anybody writes them.
 pub(super) fn rows(history: &History) -> Option<Doubt> {
@@ -33,11 +33,8 @@ pub(super) fn rows(history: &History) -> Option<Doubt> {
         };
         steps(&op).into_iter().filter(finds).map(move |(_, key, _)| (op, key))
     });
-    let cleared = history.ops().filter(|op| op.f == "delete-range").flat_map(|op| {
-        let listed =
-            op.output.as_list().unwrap_or_default().iter().map(|row| row.as_pair().map_or(row, |it| it.0));
-        listed.chain(op.output.as_map().unwrap_or_default().iter().map(|it| &it.0)).map(move |key| (op, key))
-    });
+    let clears = history.ops().filter(|op| op.f == "delete-range");
+    let cleared = clears.flat_map(|op| keys_of(op.output).map(move |key| (op, key)));
     let found =
         reads.chain(cleared).chain(scans(history).flat_map(|it| it.keys().map(move |key| (it.op, key))));
     // The first change of a key may tell that it has found a row too.
@@ -70,7 +67,12 @@ pub(super) fn rows(history: &History) -> Option<Doubt> {
         .chain(first_changes.map(|op| (op, op.key)))
         .nth(least - 1)?;
     let is_early = |op: &Op<'_>| {
-        op.outcome != Outcome::Fail && steps(op).iter().any(|(_, key, _)| op.invoked < times(key).1)
+        let may_be_old = |key| op.invoked < times(key).1;
+        let finds_old = |(f, key, answer)| match f {
+            "scan" | "rp" => keys_of(answer).any(may_be_old),
+            _ => may_be_old(key),
+        };
+        op.outcome != Outcome::Fail && steps(op).into_iter().any(finds_old)
     };
     let early = history.ops().filter(|op| op.outcome == Outcome::Ok && is_early(op));
     // An early `cas` may match a value that nobody here has written.

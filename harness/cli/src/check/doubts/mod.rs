@@ -2,6 +2,7 @@
 
 mod arguments;
 mod conventions;
+mod deletes;
 mod errors;
 #[cfg(test)]
 mod form_tests;
@@ -22,6 +23,7 @@ mod tests;
 use std::collections::HashSet;
 use std::time::Duration;
 
+use squall_checkers::internal::only_for_verdict;
 use squall_checkers::{Budget, Valid, Verdict};
 use squall_history::import::Format;
 use squall_history::internal::{MISSED, Rewritten, answered, failed, has_errors, rewritten, unanswered};
@@ -32,7 +34,7 @@ use super::checker::By;
 use super::choice::Case;
 use super::command::initial;
 use crate::timer::Timer;
-pub(super) use conventions::{has_scans, may_be_queue};
+pub(super) use conventions::{has_scans, may_be_queue, steps};
 pub(super) use errors::{bare_rejection, is_loss, without_request};
 pub(super) use ranges::with_upper_bounds;
 pub(super) use reads::{error, foreign_values, is_default};
@@ -40,11 +42,12 @@ pub(super) use strange::is_error;
 
 /// From so many operations on, an oddity is more likely a habit of the recorder than an accident.
 pub(super) const SYSTEMATIC: usize = 3;
+/// A history of so many operations comes from a recorder, and a shorter one may be an example that was written by hand.
+pub(super) const HABIT_MIN: usize = 30;
 
 /// Whether a history follows Jepsen's conventions: it has Jepsen's format, and a nemesis or the length of an example for its checkers.
 pub(super) fn is_of_jepsen(history: &History) -> bool {
-    const EXAMPLE_MAX: usize = 30;
-    history.nil_reads_may_be_unknown && (!history.notes.is_empty() || history.len() <= EXAMPLE_MAX)
+    history.nil_reads_may_be_unknown && (!history.notes.is_empty() || history.len() <= HABIT_MIN)
 }
 
 /// The history in the other reading, and what to say if that has another verdict.
@@ -74,7 +77,7 @@ pub(super) fn settle(
     (grace.threads, grace.memory_bytes) = (case.budget.threads, case.budget.memory_bytes);
     let is_late = case.budget.is_stopped();
     let _timer = Timer::start(&grace, is_late.then_some(GRACE));
-    let case = if is_late { Case { budget: &grace, ..case } } else { case };
+    let case = Case { budget: &only_for_verdict(if is_late { &grace } else { case.budget }), ..case };
     let valid = verdict.valid;
     let is_counter = matches!(by.model(), "counter" | "pn-counter" | "g-counter");
     let (is_versioned, initial) =
@@ -88,7 +91,7 @@ pub(super) fn settle(
     let may_have_leftovers = case.args.initial.is_none()
         && !is_of_jepsen(history)
         && (is_of_objects || is_counter || !history.nil_reads_may_be_unknown);
-    let has_amounts = (is_counter || by.model() == "semaphore") && history.len() >= reads::HABIT_MIN;
+    let has_amounts = (is_counter || by.model() == "semaphore") && history.len() >= HABIT_MIN;
     let is_valid = |other: &History| {
         !case.budget.is_stopped() && case.run(by, other).is_ok_and(|it| it.valid == Valid::Yes)
     };
@@ -108,6 +111,7 @@ pub(super) fn settle(
         (true, &|history| arguments::assigned_processes(history, by)),
         (!origins.has(|f| f == "getdel"), &|history| refusals::constant(history, "delete")),
         (true, &|history| refusals::constant(history, "cas")),
+        (!is_of_jepsen(history), &refusals::unchanged_rows),
         (true, &arguments::answers_of_reads),
         (is_counter, &|history| arguments::sums_as_amounts(history, is_valid)),
         (true, &|history| arguments::names_of_objects(history, is_valid)),
@@ -136,8 +140,12 @@ pub(super) fn settle(
         (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
         (true, &|history| conventions::other_bounds(history, is_valid)),
         (true, &|history| conventions::without_case(history).filter(|it| is_valid(&it.other))),
+        (true, &conventions::patterns),
         (true, &conventions::other_keys),
         (true, &conventions::unrelated_bounds),
+        (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &|history| {
+            deletes::idle_deletes(history, by, verdict)
+        }),
         (may_have_leftovers && !is_counter, &leftovers::elements),
         (may_have_leftovers && !is_counter && is_of_objects, &leftovers::rows),
         (may_have_leftovers && is_counter, &leftovers::sums),

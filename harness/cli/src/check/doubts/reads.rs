@@ -8,7 +8,7 @@ use squall_history::internal::{
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::strange::is_error;
-use super::{Doubt, SYSTEMATIC, is_of_jepsen};
+use super::{Doubt, HABIT_MIN, SYSTEMATIC, is_of_jepsen};
 use crate::check::answers::Origins;
 
 pub(super) const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
@@ -16,8 +16,8 @@ pub(super) const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
 const NOTHING: [&str; 8] = ["none", "nil", "<nil>", "(nil)", "null", "undefined", "empty", "absent"];
 /// How many characters the first piece of a string may have for it to be recognized.
 const PIECE_MAX: usize = 256;
-/// A history of so many operations comes from a recorder.
-pub(super) const HABIT_MIN: usize = 30;
+/// More different answers than these are no statuses.
+const STATUSES_MAX: usize = 6;
 const AS_VALUES: &str = "if it is what the store held, pass --absent null";
 
 /// The name and the value of each step, if this is a transaction.
@@ -187,13 +187,35 @@ pub(super) fn foreign_answers(history: &History, initial: &Value) -> Option<Doub
     let is_unlike = foreign_values(history, initial)?;
     let is_foreign = |(_, value): &(Op<'_>, &Value)| is_unlike(value);
     let (first, value) = seen(history).find(is_foreign)?;
+    let other = without(history, seen(history).filter(is_foreign).map(|(op, _)| op));
+    let is_alike = |it: &&Value| !it.is_nil() && loosely(it) == loosely(value);
+    let held = held(history, initial)?;
+    if let Some(written) = held.iter().copied().filter(is_alike).min() {
+        return Some(Doubt {
+            other,
+            advice: format!(
+                "operation #{} reads {value}, and {written} is written. If the store or its driver converts values so, record them alike \
+                 in reads and writes; if it should not, pass --literal",
+                first.index
+            ),
+        });
+    }
+    let answers = HashSet::<&Value>::from_iter(seen(history).map(|it| it.1).filter(|it| !it.is_nil()));
+    if answers.len() > STATUSES_MAX && answers.is_disjoint(&held) {
+        let advice = format!(
+            "no value is read as it was written: operation #{} reads {value}. If the client encodes or wraps values, as in Base64, record them \
+             as they are written; if the store has changed them all, pass --literal",
+            first.index
+        );
+        return Some(Doubt { other, advice });
+    }
     let remedy = match value.as_str() {
         Some(word) if READS.contains(&first.f) => format!("If it is a status, pass --status '{}=not-found' or =fail; \
              if the client has printed a value so, record it as JSON", word.replace('\'', r"'\''")),
         _ => "If it stands for a missing row, pass it as --absent; if it is a whole reply, record only its value".to_owned(),
     };
     Some(Doubt {
-        other: without(history, seen(history).filter(is_foreign).map(|(op, _)| op)),
+        other,
         advice: format!(
             "operation #{} reads {value}, which is unlike all that is written. {remedy}; {AS_VALUES}",
             first.index

@@ -45,8 +45,8 @@ fn an_insert_is_declined_only_beside_a_row() {
 #[test]
 fn a_convention_convicts_only_if_it_is_ruled_out() {
     for (ops, advice) in [
-        (thrice(|n| json!([["put", n, true, null], ["get", n, null, 1]])), "unlike"),
-        (thrice(|n| json!([["put", n, n, null], ["get", n, null, format!("{n}.0")]])), "unlike"),
+        (thrice(|n| json!([["put", n, true, null], ["get", n, null, 1]])), "record them alike"),
+        (thrice(|n| json!([["put", n, n, null], ["get", n, null, format!("{n}.0")]])), "record them alike"),
         (
             thrice(|n| json!([["put", n, format!("v{n}"), null], ["get", n, null, format!("763{n}aa")]])),
             "unlike",

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use squall_history::internal::{answered, failed, unanswered, with_values};
+use squall_history::internal::{answered, failed, unanswered, was_found, with_values};
 use squall_history::{History, Op, Outcome, Value};
 
 use super::strange::{CHANGES, without_stamps};
@@ -125,7 +125,7 @@ fn are_owners(ops: &[Op<'_>]) -> bool {
 
 /// Exit codes and functions of C answer 0 for a success, and 1 otherwise.
 pub(super) fn inverted(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
-    let found = Value::map(vec![("found".into(), true.into())]);
+    let found = was_found(true);
     let opposite = |op: &Op<'_>| match op.f {
         _ if op.outcome != Outcome::Ok => None,
         "cas" if op.output == op.input => Some("mismatch".into()),
@@ -146,6 +146,23 @@ pub(super) fn inverted(history: &History, is_valid: impl Fn(&History) -> bool) -
         );
         is_valid(&other).then_some(Doubt { other, advice })
     })
+}
+
+/// MySQL counts the rows that an update has changed, so one that writes the value that it expects answers 0 although it has matched.
+pub(super) fn unchanged_rows(history: &History) -> Option<Doubt> {
+    history.function("cas")?;
+    let idle = || {
+        let is_idle = |op: &Op<'_>| op.input.as_pair().is_some_and(|(old, new)| old == new);
+        history.ops().filter(move |op| op.f == "cas" && op.outcome == Outcome::Ok && is_idle(op))
+    };
+    let example =
+        idle().nth(SYSTEMATIC - 1).filter(|_| idle().all(|op| op.output.as_str() == Some("mismatch")))?;
+    let advice = format!(
+        "no `cas` that writes the value that it expects succeeds, such as #{}. If its answer is the number of changed rows, record that of \
+         matched rows; if not, pass --literal",
+        example.index
+    );
+    Some(Doubt { other: super::reads::without(history, idle()), advice })
 }
 
 /// An answer that never varies may be none: `--status null=not-found` also reaches deletes that are silent, and SQL's `execute` returns nothing.

@@ -203,3 +203,58 @@ fn the_false_of_a_set_may_be_its_flag_or_a_rejection() {
     assert_eq!(super::valid(&table, "--model set --answers changed"), Ok(super::Valid::No));
     assert_eq!(super::valid(&table, "--model set --status false=fail"), Ok(super::Valid::Yes));
 }
+
+#[test]
+fn command_tags_and_counts_in_texts_are_numbers_of_rows() {
+    for (f, yes, no) in [
+        ("del", json!("DELETE 1"), json!("DELETE 0")),
+        ("del", json!({"deleted": "1"}), json!({"deleted": "0"})),
+        ("cas", json!("UPDATE 1"), json!("UPDATE 0")),
+        ("put-if-present", json!("UPDATE 1"), json!("UPDATE 0")),
+    ] {
+        judges(Map(f), answering(f, yes, no), "");
+    }
+}
+
+#[test]
+fn a_take_without_an_answer_may_have_found_nothing_where_nulls_are_left_out() {
+    let history = |read: &str| {
+        let calls = [r#""f":"put","input":1"#, r#""f":"getdel""#, read].into_iter().zip([1, 3, 5]);
+        String::from_iter(
+            calls.map(|(call, at)| format!("{{{call},\"key\":\"a\",\"start\":{at},\"end\":{at}}}\n")),
+        )
+    };
+    assert_eq!(super::valid(&history(r#""f":"get","output":null"#), ""), Ok(super::Valid::Yes));
+    assert!(super::valid(&history(r#""f":"get""#), "").unwrap_err().contains("null=not-found"));
+    assert_eq!(super::valid(&history(r#""f":"get""#), "--status null=not-found"), Ok(super::Valid::No));
+}
+
+#[test]
+fn an_outcome_is_not_lost_among_very_many_skipped_fields() {
+    let write = each(|it| {
+        let name = format!("_at{}", it["start"]);
+        it[name] = json!(1);
+    });
+    asks(Queue, write, "over 64 fields");
+}
+
+#[test]
+fn a_skipped_field_may_have_many_codes() {
+    let write = each(|it| {
+        let codes = if take(it, "output") == false { [409, 429, 503] } else { [200, 201, 204] };
+        it["meta"] = json!({"http": codes[it["start"].as_u64().unwrap() as usize / 10 % 3]});
+    });
+    let of_enqueues = |records: Vec<Json>| {
+        let (enqueues, others): (Vec<_>, Vec<_>) = records.into_iter().partition(|it| it["f"] == "enqueue");
+        write(enqueues) + &super::lines(others)
+    };
+    asks(Queue, of_enqueues, "--ignore-field meta");
+}
+
+#[test]
+fn a_cas_that_changes_nothing_may_count_no_row() {
+    let calls = String::from_iter((1..=3).map(|at| format!("cas|[1,1]|false|{at}0|{at}1\n")));
+    let table = format!("f|input|output|start|end\nput|1||0|1\n{calls}");
+    assert!(super::valid(&table, "").unwrap_err().contains("matched rows"));
+    assert_eq!(super::valid(&table, "--literal"), Ok(super::Valid::No));
+}

@@ -112,3 +112,78 @@ fn a_hold_within_one_tick_may_come_before_another() {
     assert_eq!(super::valid(&table(5), "--check lock"), Ok(Valid::Yes));
     assert_eq!(super::valid(&table(7), "--check lock"), Ok(Valid::No));
 }
+
+#[test]
+fn all_processes_keep_their_order_within_a_tick() {
+    // Each process alone could have come first.
+    let table = |seen: i64| {
+        format!(
+            "process,f,key,value,start,end\n0,put,a,1,5,5\n0,get,a,2,5,5\n1,put,a,2,5,5\n1,get,a,{seen},5,5\n"
+        )
+    };
+    assert_eq!(super::valid(&table(2), "--model register"), Ok(Valid::Yes));
+    assert_eq!(super::valid(&table(1), "--model register"), Ok(Valid::Unknown));
+}
+
+#[test]
+fn a_process_with_few_ties_is_not_overlooked() {
+    let calls = |process: i64, [first, second]: [&str; 2], at: i64| {
+        format!("{process},{first},{at},{at}\n{process},{second},{at},{}\n", at + 1)
+    };
+    let busy =
+        (0..40).map(|at| calls(at % 20, [&format!("enqueue,{at}"), &format!("dequeue,{at}")], 10 * at));
+    let table = format!("process,f,value,start,end\n{}", String::from_iter(busy));
+    let with = |last| table.clone() + &calls(99, last, 900);
+    assert_eq!(super::valid(&with(["enqueue,77", "dequeue,77"]), "--model fifo-queue"), Ok(Valid::Yes));
+    assert_eq!(super::valid(&with(["dequeue,77", "enqueue,77"]), "--model fifo-queue"), Ok(Valid::Unknown));
+}
+
+#[test]
+fn an_error_of_clocks_needs_the_unit_of_short_times() {
+    let slower =
+        || each(|it| ["start", "end"].iter().for_each(|at| it[at] = json!(it[at].as_i64().unwrap() * 40)));
+    for verdicts in twins(Queue, slower(), "--clock-error 5us") {
+        assert!(verdicts[0] == Ok(Valid::Unknown) && verdicts[1] != Ok(Valid::Yes), "{verdicts:?}");
+    }
+    judges(Queue, slower(), "--clock-error 5us --field start=start_us --field end=end_us");
+}
+
+#[test]
+fn a_table_keeps_the_order_of_events_with_equal_times() {
+    let event = |(kind, process, f, value)| json!({"type": kind, "process": process, "f": f, "value": value, "time": 7});
+    let events = [
+        ("invoke", 0, "write", 1),
+        ("ok", 0, "write", 1),
+        ("invoke", 0, "write", 2),
+        ("ok", 0, "write", 2),
+        ("invoke", 1, "read", 1),
+        ("ok", 1, "read", 1),
+    ];
+    let (text, mut table) = (lines(events.map(event).to_vec()), Vec::new());
+    let history = crate::check::notation_tests::read(&text, &Default::default());
+    squall_history::export::csv(&squall_history::internal::with_separate_times(history).unwrap(), &mut table)
+        .unwrap();
+    assert_eq!(super::valid(&text, ""), Ok(Valid::No));
+    assert_eq!(super::valid(&String::from_utf8(table).unwrap(), ""), Ok(Valid::No));
+}
+
+#[test]
+fn no_error_of_clocks_excuses_a_process_that_misses_its_own_change() {
+    let table = |calls: [&str; 3]| {
+        let row = |(call, at): (&str, i64)| format!("0,{call},{at},{}\n", at + 1);
+        format!(
+            "process,f,value,start_us,end_us\n{}",
+            String::from_iter(calls.into_iter().zip([10, 20, 30]).map(row))
+        )
+    };
+    for (model, add, take) in [("register", "put", "get"), ("stack", "push", "pop")] {
+        let judged = |seen: i64| {
+            let calls = [format!("{add},1"), format!("{add},2"), format!("{take},{seen}")];
+            super::valid(
+                &table(calls.each_ref().map(String::as_str)),
+                &format!("--model {model} --clock-error 1ms"),
+            )
+        };
+        assert_eq!([judged(2), judged(1)], [Ok(Valid::Yes), Ok(Valid::Unknown)]);
+    }
+}

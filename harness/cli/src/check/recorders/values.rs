@@ -162,3 +162,129 @@ fn nil_in_edn_may_be_a_missing_row_beside_an_initial_value() {
     assert!(valid(&history, "--initial 0").unwrap_err().contains("Knossos"));
     assert_eq!(valid(&history, "--initial 0 --ignore-answers read"), Ok(Valid::Yes));
 }
+
+#[test]
+fn a_prefix_may_have_been_matched_as_a_pattern() {
+    let table = |prefix: &str, key: &str| {
+        let scan = |at| format!("scan||{{\"prefix\":\"{prefix}\"}}|[[\"{key}\",1]]|{at}0|{at}1\n");
+        format!("f|key|input|output|start|end\nput|{key}|1||0|1\n{}", String::from_iter((1..=4).map(scan)))
+    };
+    assert!(valid(&table("a_", "ab1"), "").unwrap_err().contains("LIKE"));
+    let beside_other_case = table("ab", "Ab1") + "put|ab1|2||90|91\nget|Ab1||1|92|93\n";
+    assert!(valid(&beside_other_case, "").unwrap_err().contains("LIKE"));
+    assert_eq!(valid(&table("ac", "ab1"), ""), Ok(Valid::No));
+}
+
+#[test]
+fn a_value_that_comes_back_in_another_type_is_not_called_the_store_s_own() {
+    let table = "f,key,input,output,start,end\nput,a,true,,0,1\nget,a,,1,2,3\n";
+    let refusal = valid(table, "").unwrap_err();
+    assert!(refusal.contains("record them alike") && !refusal.contains("--absent"), "{refusal}");
+}
+
+#[test]
+fn a_key_may_have_the_name_of_a_place() {
+    asks(Map("get"), each(|it| it["addr"] = take(it, "key")), "--field addr=key");
+}
+
+#[test]
+fn an_id_may_be_a_key_with_few_operations_or_a_part_of_one() {
+    let table = |key: &str, is_broken: bool| {
+        let row = |at: i64| {
+            let (id, seen) = (at * 7 % 40, if is_broken { 0 } else { at - 40 });
+            let (f, value) = if at < 40 { ("put", at) } else { ("get", seen) };
+            format!("{f},{key},{id},{value},{at}0,{at}5\n")
+        };
+        format!("f,key,id,value,start,end\n{}", String::from_iter((0..80).map(row)))
+    };
+    for (key, advice) in [("", "--field id=key"), ("name", "record both")] {
+        assert!(valid(&table(key, false), "").unwrap_err().contains(advice));
+        assert_eq!(valid(&table(key, true), ""), Ok(Valid::No));
+    }
+}
+
+#[test]
+fn cells_that_are_one_number_may_be_different_texts() {
+    let table = |second: &str| format!("f,output,start,end\ngenerate,1.1,0,1\ngenerate,{second},2,3\n");
+    for second in ["1.10", "11e-1"] {
+        assert!(valid(&table(second), "").unwrap_err().contains("whatever its spelling"));
+        assert_eq!(valid(&table(second), "--literal"), Ok(Valid::No));
+    }
+    assert_eq!(valid(&table("1.1"), ""), Ok(Valid::No));
+}
+
+#[test]
+fn numbers_that_are_kept_as_texts_are_not_ordered() {
+    let (less, more) = ("9413243986349176485", "14370959132665257693");
+    let queue = format!("f,value,start,end\nenqueue,{less},0,1\nenqueue,{more},2,3\ndequeue,{less},4,5\n");
+    assert!(valid(&queue, "--model priority-queue --literal").unwrap_err().contains("cannot order"));
+    assert_eq!(valid(&queue, "--model fifo-queue"), Ok(Valid::Yes));
+    let map = format!(
+        "f|key|value|start|end\nput|{less}|1|0|1\nput|{more}|2|2|3\nscan||[[{less},1],[{more},2]]|4|5\n"
+    );
+    assert!(valid(&map, "--literal").unwrap_err().contains("cannot order"));
+}
+
+#[test]
+fn a_row_that_a_concurrent_transaction_has_written_excuses_no_later_scan() {
+    let txn = |at: i64, length: i64, steps: Json| json!({"f": "txn", "value": steps, "start": at, "end": at + length});
+    let mut records =
+        vec![txn(0, 9, json!([["delete", 1, {"found": true}]])), txn(1, 1, json!([["w", 1, 5]]))];
+    records.extend((1..40).map(|at| txn(10 * at, 1, json!([["w", 2, at]]))));
+    records.push(txn(500, 1, json!([["scan", [0, 9], [[2, 3]]]])));
+    assert_eq!(valid(&lines(records), ""), Ok(Valid::No));
+}
+
+#[test]
+fn a_stale_text_may_be_the_same_number_as_the_last() {
+    let table = |[first, second, read]: [&str; 3]| {
+        format!("f,value,start,end\nput,{first},0,1\nput,{second},2,3\nget,{read},4,5\n")
+    };
+    assert!(valid(&table(["1.1", "1.10", "1.1"]), "").unwrap_err().contains("whatever its spelling"));
+    assert_eq!(valid(&table(["1.20", "1.10", "1.1"]), ""), Ok(Valid::Yes));
+}
+
+#[test]
+fn a_scan_may_say_that_it_is_partial() {
+    let scan =
+        |at: i64| json!({"f": "scan", "output": [], "meta": {"partial": true}, "start": at, "end": at});
+    let put = json!({"f": "put", "key": 1, "input": 1, "start": 0, "end": 1});
+    assert!(valid(&lines(vec![put, scan(2), scan(4), scan(6)]), "").unwrap_err().contains("`meta`"));
+}
+
+#[test]
+fn a_delete_without_an_answer_may_have_written_nothing() {
+    let history = |step: Json| {
+        let txn = |at: i64, steps: Json| json!({"f": "txn", "value": steps, "start": at, "end": at + 5});
+        let mut records = Vec::from_iter((1..40).map(|at| txn(10 * at, json!([["w", 9, at]]))));
+        records.push(txn(500, json!([["r", 2, null], ["w", 3, 1], step])));
+        records.push(txn(501, json!([["r", 3, null], ["w", 2, 1], ["w", 1, 7]])));
+        lines(records)
+    };
+    let judged =
+        |step, flags: &str| valid(&history(step), &format!("--consistency snapshot-isolation {flags}"));
+    assert!(judged(json!(["delete", 1]), "").unwrap_err().contains("as in SQL"));
+    assert_eq!(judged(json!(["delete", 1]), "--literal"), Ok(Valid::No));
+    assert_eq!(judged(json!(["delete", 1, false]), ""), Ok(Valid::Yes));
+    assert_eq!(judged(json!(["w", 1, 8]), ""), Ok(Valid::No));
+}
+
+#[test]
+fn values_that_never_come_back_may_be_encoded() {
+    let write = each(|it| {
+        if it["f"] == "get" && !it["output"].is_null() {
+            it["output"] = json!(format!("x{:x}=", it["output"].as_i64().unwrap()));
+        }
+    });
+    asks(Map("get"), write, "Base64");
+}
+
+#[test]
+fn a_reverse_scan_with_two_bounds_may_call_one_its_start() {
+    let table = |rows: &str| {
+        let range = r#"{"start":1,"through":2,"reverse":true}"#;
+        format!("f|key|input|output|start|end\nput|1|7||0|1\nput|2|8||2|3\nscan||{range}|{rows}|4|5\n")
+    };
+    assert_eq!(valid(&table("[[2,8],[1,7]]"), ""), Ok(Valid::Yes));
+    assert_eq!(valid(&table("[[1,7]]"), ""), Ok(Valid::No));
+}

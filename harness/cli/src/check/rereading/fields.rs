@@ -1,8 +1,10 @@
 //! Fields that were skipped, or read as "no error", although they may hold a part of their operation.
 
+use std::collections::HashSet;
+
 use squall_history::import::Format;
 use squall_history::internal::{Notation, clues, may_name_output};
-use squall_history::{History, Op, Outcome, plain_name};
+use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::{EITHER, Other, VIOLATION, at_most_one};
 use crate::args::Renames;
@@ -46,6 +48,18 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
             );
             offer(doubts, renames.notation.with_field(name, field), is_plausible, advice);
         }
+    }
+    if let Some(cell) = &clues.respelled {
+        let advice = format!(
+            "a cell such as {cell} is read as a number, whatever its spelling. If these are texts, record JSON lines with strings; if not, pass --literal"
+        );
+        offer(VIOLATION, Some(renames.notation.keeping_spelling()), |_, _| true, advice.clone());
+        offer(
+            super::SUCCESS,
+            Some(renames.notation.keeping_spelling()).filter(|_| !renames.is_literal),
+            reads_as_written,
+            advice,
+        );
     }
     for (_, word, what) in [
         (clues.has_blank_errors && clues.omits_errors, "", "the error \"\""),
@@ -95,4 +109,15 @@ fn adds_answers(first: &History, other: &History) -> bool {
         one.output == two.output || one.output.is_nil() || one.output == one.input
     };
     has_other_answers(first, other) && first.ops().zip(other.ops()).all(is_added)
+}
+
+/// Whether values come back in the spelling in which they were written, and different ones only then differ.
+fn reads_as_written(first: &History, other: &History) -> bool {
+    fn written(history: &History) -> HashSet<&Value> {
+        history.ops().map(|op| op.input.as_pair().map_or(op.input, |(_, new)| new)).collect()
+    }
+    let all = written(other);
+    let is_read = |op: &Op<'_>| matches!(usual_name(&plain_name(op.f)), Some("read" | "dequeue"));
+    all.len() > written(first).len()
+        && other.ops().filter(is_read).all(|op| op.output.is_nil() || all.contains(op.output))
 }

@@ -4,19 +4,25 @@
 mod fields;
 mod outcomes;
 mod skipped;
-
+mod ties;
 mod times;
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use squall_checkers::internal::only_for_verdict;
 use squall_checkers::{Valid, Verdict};
-use squall_history::History;
 use squall_history::import::{Format, Held};
-use squall_history::internal::clues;
+use squall_history::internal::{clues, with_ordered_ties};
+use squall_history::{History, plain_name, usual_name};
 
 use super::checker::By;
 use super::choice::Case;
 use super::command::initial;
+use super::doubts::HABIT_MIN;
 use super::functions::REGISTER;
 use crate::args::Renames;
+use ties::Ties;
 
 /// Reads the file with these flags, and with at least this error of its clocks.
 type Read<'a> = &'a dyn Fn(&Renames, u64) -> Option<History>;
@@ -78,15 +84,15 @@ impl<'a> Rereading<'a> {
             Held::General(history) if history.run.is_none() => {
                 let mut others = of_the_file(history, case.format, renames);
                 others.extend(outcomes::others(history, case, renames));
-                let blurred = times::blurred(history, !case.args.clock_error.is_zero());
+                let blurred = times::blurred(history, case.args.clock_error);
                 Rereading {
                     others,
-                    has_ties: clues(history).has_ties,
+                    has_ties: clues(history).has_ties
+                        || !case.args.clock_error.is_zero() && !clues(history).has_assigned_processes,
                     blurred,
                     is_unordered: times::is_concatenated(history, renames),
-                    may_be_merged: times::may_be_merged(history, renames),
-                    times_decrease: times::decrease(history, renames)
-                        && history.len() >= times::OPERATIONS_MIN,
+                    may_be_merged: ties::may_be_merged(history, renames),
+                    times_decrease: times::decrease(history, renames) && history.len() >= HABIT_MIN,
                     ..none
                 }
             }
@@ -104,7 +110,14 @@ impl<'a> Rereading<'a> {
         let mut others =
             self.others.iter().filter(|it| it.doubts.contains(&Valid::No) && !self.case.is_literal);
         let other = others.find(|it| (it.histories)(read).into_iter().any(is_valid));
-        other.map(Other::question).or_else(|| self.is_unordered.then(|| times::CONCATENATED.to_owned()))
+        let was_merged = || {
+            self.may_be_merged
+                && read(self.renames, 0).is_some_and(|it| is_valid(with_ordered_ties(&it, |_| false, 0)))
+        };
+        other
+            .map(Other::question)
+            .or_else(|| self.is_unordered.then(|| times::CONCATENATED.to_owned()))
+            .or_else(|| was_merged().then(|| ties::MERGED.to_owned()))
     }
 
     /// The verdict that stands. `chosen` is what the flags select, and `by` has judged. An error says what the verdict depends on.
@@ -114,7 +127,8 @@ impl<'a> Rereading<'a> {
         verdict: Verdict,
         read: Read<'_>,
     ) -> Result<Verdict, String> {
-        let (case, valid) = (self.case, verdict.valid);
+        let (case, valid) =
+            (Case { budget: &only_for_verdict(self.case.budget), ..self.case }, verdict.valid);
         if valid == Valid::Unknown {
             return Ok(verdict);
         }
@@ -173,24 +187,21 @@ impl<'a> Rereading<'a> {
         if uses_time && self.is_unordered {
             return Err(times::CONCATENATED.to_owned());
         }
-        let is_invalid = |history| !case.budget.is_stopped() && judge(Some(by), history) == Ok(Valid::No);
+        let judge = &|history| judge(Some(by), history).ok();
         if valid == Valid::No
             && uses_time
             && self.may_be_merged
-            && read(self.renames, 0).is_some_and(|it| times::needs_order_of_lines(&it, is_invalid))
+            && read(self.renames, 0)
+                .is_some_and(|it| Ties { history: &it, case, by, judge }.need_order_of_lines())
         {
             let why = "the time limit was reached before other orders of equal times were ruled out; --ignore-field time reports the violation";
             return if case.budget.is_stopped() {
                 Ok(Verdict::unknown(&verdict.check, why))
             } else {
-                Err(times::MERGED.to_owned())
+                Err(ties::MERGED.to_owned())
             };
         }
-        let ties = || {
-            times::unordered_ties(&read(self.renames, 0)?, case, |history| {
-                judge(Some(by), history) == Ok(Valid::Yes)
-            })
-        };
+        let ties = || Ties { history: &read(self.renames, 0)?, case, by, judge }.hidden_violation();
         let doubt = (valid == Valid::Yes
             && (uses_time || self.blurred.is_some() && by.consistency().contains("session")))
         .then(|| self.blurred.or_else(|| self.has_ties.then(ties)?))
@@ -228,12 +239,21 @@ pub(crate) fn lost_in_export(
         .into_iter()
         .chain(renamed)
         .find(|it| !(it.histories)(read).is_empty());
+    let is_enqueue = |f: &Arc<str>| usual_name(&plain_name(f)) == Some("enqueue");
     let advice = other
         .map(|it| it.advice)
-        .or_else(|| times::blurred(history, false))
+        .or_else(|| times::blurred(history, Duration::ZERO))
         .or_else(|| times::is_concatenated(history, renames).then(|| times::CONCATENATED.to_owned()))
+        .or_else(|| super::read::with_unordered_numbers(history, history.functions().iter().any(is_enqueue)))
         .or_else(|| super::doubts::bare_rejection(history))?;
     Some(format!(
         "an export could have another verdict than this file: {advice}. --literal exports it as it is read"
     ))
+}
+
+/// The same for a table, which has no order of events but that of their times.
+pub(crate) fn lost_in_table(history: &History, renames: &Renames) -> Option<String> {
+    let why = "a table cannot leave open whether events with equal times happened in the order of their lines. If they did, pass \
+               --ignore-field time; if not, --literal";
+    ties::may_be_merged(history, renames).then(|| why.to_owned())
 }

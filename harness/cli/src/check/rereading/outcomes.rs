@@ -2,7 +2,7 @@
 
 use squall_history::internal::{
     CREATED, Rewritten, UNMATCHED, answered, has_errors, is_unexplained, may_be_answer, names_outage,
-    rewritten, with_values,
+    rewritten, was_found, with_values,
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
@@ -120,7 +120,7 @@ fn with_answers(history: &History, f: &str, answer: impl Fn(&Op<'_>) -> Option<V
 }
 
 fn as_flags(history: &History, f: &str) -> History {
-    let yes = if history.function("add").is_some() { true.into() } else { found() };
+    let yes = if history.function("add").is_some() { true.into() } else { was_found(true) };
     let is_blind = |op: &Op<'_>| {
         op.output.is_nil() || op.output == op.input || crate::check::answers::is_done(op.output)
     };
@@ -154,7 +154,7 @@ fn as_conditional(history: &History, f: &str, needs_row: bool) -> History {
         (op.f == f && op.outcome == Outcome::Ok).then_some(())?;
         let step = |name: &str, value: Value| Value::list([name.into(), op.key.clone(), value]);
         let (key, pair) = (op.key.clone(), Value::list([Value::Nil, op.input.clone()]));
-        let steps = Value::list([step("delete", found()), step("w", op.input.clone())]);
+        let steps = Value::list([step("delete", was_found(true)), step("w", op.input.clone())]);
         Some(match (needs_row, declined.binary_search(&(op.index as usize)).is_ok()) {
             (true, false) => Rewritten { f: "txn", key: Value::Nil, input: steps.clone(), output: steps },
             (true, true) => Rewritten { f: "read", key, input: Value::Nil, output: Value::Nil },
@@ -162,8 +162,4 @@ fn as_conditional(history: &History, f: &str, needs_row: bool) -> History {
             (false, true) => Rewritten { f: "cas", key, input: pair, output: "mismatch".into() },
         })
     })
-}
-
-pub(super) fn found() -> Value {
-    Value::map(vec![("found".into(), true.into())])
 }

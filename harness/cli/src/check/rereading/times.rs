@@ -1,21 +1,22 @@
 //! Times that contradict the order of the lines, lack their unit, or are too coarse for a verdict.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::HashSet;
+use std::time::Duration;
 
-use squall_history::internal::{clues, with_ordered_ties};
+use squall_history::internal::clues;
 use squall_history::{History, Outcome, plain_name};
 
 use super::{EITHER, Other, VIOLATION, at_most_one};
 use crate::args::Renames;
-use crate::check::choice::Case;
-use crate::check::doubts::{is_of_jepsen, without_effects};
+use crate::check::doubts::{HABIT_MIN, is_of_jepsen, without_effects};
 
-/// Fewer operations may well all be concurrent.
-pub(super) const OPERATIONS_MIN: usize = 30;
 /// With fewer open operations on average, clients are idle.
 const IDLE: f64 = 0.05;
-/// For so many processes, those with the most ties, the history is judged again.
-const PROCESSES_MAX: usize = 16;
+/// A call to another machine takes more nanoseconds than this.
+const CALL_MIN: u64 = 10_000;
+
+const UNREAD: &str = "its events have no times that squall can read, and no two operations overlap. Record each `time` as a number or by \
+     RFC 3339; if the lines are in the order of the events, pass --ignore-field time";
 
 pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'a>> {
     let mut all = Vec::new();
@@ -34,7 +35,7 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
     // EDN does not list its `:index` as skipped.
     let index = (clues(history).is_untimed
         && history.nil_reads_may_be_unknown
-        && history.len() >= OPERATIONS_MIN
+        && history.len() >= HABIT_MIN
         && never_overlap())
     .then(|| "index".to_owned());
     for name in clues(history)
@@ -62,19 +63,14 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
     if clues(history).is_untimed
         && has_more
         && is_open("time")
-        && history.len() >= OPERATIONS_MIN
+        && history.len() >= HABIT_MIN
         && never_overlap()
         && history.ops().any(|op| op.process != history.op(0).process)
     {
-        all.push(Other {
-doubts: VIOLATION,
-histories: at_most_one(|read| read(renames, 0).map(|it| without_effects(&it))),
-advice: "its events have no times that squall can read, and no two operations overlap. Record each `time` as a number or by RFC 3339; if \
-                     the lines are in the order of the events, pass --ignore-field time".to_owned(),
-});
+        let histories = at_most_one(|read| read(renames, 0).map(|it| without_effects(&it)));
+        all.push(Other { doubts: VIOLATION, histories, advice: UNREAD.to_owned() });
     }
-    let Some((name, unit)) = clues(history).duration.as_ref().filter(|_| history.len() >= OPERATIONS_MIN)
-    else {
+    let Some((name, unit)) = clues(history).duration.as_ref().filter(|_| history.len() >= HABIT_MIN) else {
         return all;
     };
     let durations = || history.ops().filter(|op| op.outcome != Outcome::Info).map(|op| op.end - op.start);
@@ -118,7 +114,7 @@ pub(super) fn is_concatenated(history: &History, renames: &Renames) -> bool {
     // Jepsen's processes follow each other too, but each has few operations.
     const BLOCK_MIN: usize = 10;
     if !clues(history).is_untimed
-        || history.len() < OPERATIONS_MIN
+        || history.len() < HABIT_MIN
         || renames.ignored_fields.iter().any(|it| it == "time")
     {
         return false;
@@ -146,8 +142,21 @@ fn concurrency(history: &History) -> f64 {
         / last.start.saturating_sub(first.start).max(1) as f64
 }
 
+/// Whether times without a unit are too close together for nanoseconds, so that the error of the clocks would count a thousand times or more.
+fn may_have_greater_unit(history: &History, clock_error: Duration) -> bool {
+    let added = u64::try_from(2 * clock_error.as_nanos()).unwrap_or(u64::MAX);
+    let taking = |most: u64| {
+        history.ops().filter(|op| op.outcome != Outcome::Info && op.end - op.start <= most).count()
+    };
+    let span = history.op(history.len() - 1).start - history.op(0).start;
+    let is_short = || 2 * taking(added.saturating_add(CALL_MIN)) > history.len() || added > span / 20;
+    // A nanosecond only orders the lines by their times.
+    !clues(history).has_units && if added > 2 { is_short() } else { taking(added) > history.len() / 10 }
+}
+
 /// Says so if calculated ends let nearly all operations overlap, as they do if the starts have a greater unit than it seems.
-pub(super) fn blurred(history: &History, has_clock_error: bool) -> Option<String> {
+pub(super) fn blurred(history: &History, clock_error: Duration) -> Option<String> {
+    let has_clock_error = !clock_error.is_zero();
     // The years 2020 to 2039, in seconds, milliseconds or microseconds.
     let is_date = |start: u64| {
         [1, 1_000, 1_000_000].iter().any(|it| (1_577_000_000..2_200_000_000).contains(&(start / it)))
@@ -159,22 +168,18 @@ pub(super) fn blurred(history: &History, has_clock_error: bool) -> Option<String
     {
         return Some("--clock-error needs the unit of the times, which look like dates but are read as nanoseconds; name it, as with --field time=time_ms, or --field start=start_us --field end=end_us".to_owned());
     }
-    let is_of_ticks = || {
-        !clues(history).has_units
-            && history.ops().filter(|op| op.end - op.start == 2).count() > history.len() / 10
-    };
-    if has_clock_error && history.len() >= OPERATIONS_MIN && is_of_ticks() {
-        return Some("the times are read as nanoseconds, so --clock-error spans whole operations; name their unit, as with --field time=time_ms".to_owned());
+    if has_clock_error && history.len() >= HABIT_MIN && may_have_greater_unit(history, clock_error) {
+        return Some("the times are read as nanoseconds, so --clock-error spans whole operations; name their unit, as with --field time=time_ms, or --field start=start_us --field end=end_us".to_owned());
     }
     let instants = || HashSet::<_>::from_iter(history.ops().flat_map(|op| [op.start, op.end])).len();
     let is_widened = || has_clock_error && 10 * instants() < history.len();
     let is_instant = || {
-        history.ops().take(OPERATIONS_MIN).all(|op| op.start == history.op(0).start)
+        history.ops().take(HABIT_MIN).all(|op| op.start == history.op(0).start)
             && 2 * history.ops().filter(|op| op.start == op.end).count() > history.len()
     };
     if !clues(history).has_ties
         && !clues(history).lines_break_ties
-        && history.len() >= OPERATIONS_MIN
+        && history.len() >= HABIT_MIN
         && (is_instant() || is_widened())
     {
         return Some(format!(
@@ -191,7 +196,7 @@ pub(super) fn blurred(history: &History, has_clock_error: bool) -> Option<String
     // Processes would show that their own operations overlap.
     let may_be_mixed = clues(history).has_assigned_processes
         && clues(history).duration.as_ref().is_some_and(|it| it.1.is_none() || !clues(history).has_units);
-    let is_blurred = history.len() >= OPERATIONS_MIN
+    let is_blurred = history.len() >= HABIT_MIN
         && concurrency(history) > (history.len() as f64 / 2.0).min(if may_be_mixed { 24.0 } else { 500.0 });
     is_blurred.then(|| {
         format!(
@@ -206,67 +211,8 @@ pub(super) fn is_of_real_time(consistency: &str) -> bool {
         || consistency.starts_with("strong-") && !consistency.starts_with("strong-session")
 }
 
-/// Says so if a valid history may need a process to reorder its own operations, which equal times allow.
-pub(super) fn unordered_ties(
-    history: &History,
-    case: Case<'_>,
-    is_valid: impl Fn(History) -> bool,
-) -> Option<String> {
-    const ADVICE: &str = "record times in nanoseconds, or events in their order";
-    let (mut ends, mut ties, mut crowded) = (HashMap::new(), BTreeMap::<u32, usize>::new(), 0);
-    for op in history.ops().filter(|op| op.outcome != Outcome::Info) {
-        if ends.insert(op.process, op.end) == Some(op.start) {
-            *ties.entry(op.process).or_default() += 1;
-            crowded += usize::from(op.start == op.end);
-        }
-    }
-    if ties.is_empty() || is_valid(with_ordered_ties(history, |_| true)) {
-        return None;
-    }
-    if history.len() >= OPERATIONS_MIN && 4 * crowded > 3 * history.len() {
-        return Some(format!(
-            "the times are too coarse: {crowded} of {} operations take none, so their order is not known; {ADVICE}",
-            history.len()
-        ));
-    }
-    let mut processes = Vec::from_iter(ties);
-    processes.sort_by_key(|(_, ties)| std::cmp::Reverse(*ties));
-    let (process, _) = processes
-        .into_iter()
-        .take(PROCESSES_MAX)
-        .find(|(process, _)| !is_valid(with_ordered_ties(history, |it| it == *process)))?;
-    Some(match case.budget.is_stopped() {
-        true => {
-            format!("the time limit was reached while operations with equal times were ordered; {ADVICE}")
-        }
-        false => format!(
-            "the history is valid only if operations of process {process} that share a point in time took effect in another order than \
-             that of their lines; {ADVICE}"
-        ),
-    })
-}
-
 pub(super) const OVERLAPPING: &str = "times decrease within a process. If threads share it, give each its own `process`; if the lines are in the \
      order of the events, pass --ignore-field time";
-
-pub(super) const MERGED: &str = "the history is invalid only if events with equal times happened in the order of their lines. If they were \
-     written as they happened, pass --ignore-field time; if they were sorted, record finer times";
-
-pub(super) fn may_be_merged(history: &History, renames: &Renames) -> bool {
-    clues(history).lines_break_ties
-        && history.len() >= OPERATIONS_MIN
-        && !is_of_jepsen(history)
-        && !renames.ignored_fields.iter().any(|it| it == "time")
-}
-
-/// Whether a violation is gone if equal times only order the events of one process, whichever that is.
-pub(super) fn needs_order_of_lines(history: &History, is_invalid: impl Fn(History) -> bool) -> bool {
-    let processes = BTreeSet::from_iter(history.ops().map(|op| op.process));
-    !processes
-        .into_iter()
-        .take(PROCESSES_MAX)
-        .any(|process| is_invalid(with_ordered_ties(history, |it| it == process)))
-}
 
 /// Whether the times contradict the order of the lines, and nobody has said which counts.
 pub(super) fn decrease(history: &History, renames: &Renames) -> bool {

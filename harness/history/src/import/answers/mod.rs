@@ -6,6 +6,7 @@
 
 mod absent;
 mod cas;
+mod counts;
 mod declined;
 mod deletes;
 mod evidence;
@@ -43,8 +44,9 @@ pub(super) fn settle(
         cas::of_mismatches(history, &Functions::of(history));
         deletes::of_bare_successes(history);
     }
-    cas::of_conditional_puts(history)?;
     name_steps(history);
+    counts::settle(history);
+    cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;
     }

@@ -77,12 +77,18 @@ pub(super) fn settle_takes(
         held(history, known, notation).into_iter().map(|(_, value)| value).collect();
     let is_written = |value: &Value| values.contains(value) || *value == notation.initial;
     let is_silence_unclear = history.told.take_omits && notation.status_of("null") != Some(NOT_FOUND);
-    let is_blind = is_silence_unclear && known.ops(history, TAKE).all(|op| op.output.is_nil());
+    let is_silent = is_silence_unclear && known.ops(history, TAKE).all(|op| op.output.is_nil());
+    let is_blind = is_silent && !history.told.read_omits;
     let answer = |op: Op<'_>| {
         let is_final = |part: &Value| *op.output == removed(part.clone()) && is_written(part);
         let answer = match op.output {
             _ if op.key.is_nil() => return Err(unclear(&op, NO_KEY)),
             _ if op.outcome != Outcome::Ok || is_blind => Value::Nil,
+            Value::Nil if is_silent => {
+                let why = "it has no answer, as reads of a missing row have none. Pass --status null=not-found if it has found no row, or \
+                           call the function `del` with --function if its answers were not recorded";
+                return Err(unclear(&op, why));
+            }
             Value::Nil if is_silence_unclear => {
                 return Err(unclear(
                     &op,

@@ -172,8 +172,11 @@ fn range(f: &str, written: &Value) -> Result<Value, String> {
         .unwrap_or_default()
         .iter()
         .filter(|(_, part)| !part.is_nil() && part.as_str() != Some(""));
-    let directed = given.filter(|(name, _)| DIRECTED.contains(&&*plain_name(&name.as_map_key())));
-    if (reverse.is_some() || is_reverse(written)) && directed.count() == 1 {
+    let is_bound =
+        |name: &Value| usual(name).is_ok_and(|it| PARTS[..4].iter().any(|part| it.as_str() == Some(part.0)));
+    let bounds = Vec::from_iter(given.map(|(name, _)| name).filter(|name| is_bound(name)));
+    let is_directed = matches!(bounds[..], [only] if DIRECTED.contains(&&*plain_name(&only.as_map_key())));
+    if (reverse.is_some() || is_reverse(written)) && is_directed {
         return Err(EITHER_BOUND.into());
     }
     let mut parts: Vec<(Value, Value)> = match (written.as_map(), written.as_list()) {

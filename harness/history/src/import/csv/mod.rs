@@ -84,6 +84,7 @@ pub(super) fn read(
         .columns
         .iter()
         .any(|(name, field)| *field == Field::Start && fields::has_unit(name.trim_matches('"')));
+    finished.history.clues.respelled = table.respelled.take();
     for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {
         finished.history.clues.note_skipped(name.trim_matches('"'));
     }
@@ -107,6 +108,7 @@ struct Table {
     offsets: Vec<usize>,
     is_padded: bool,
     has_appends: bool,
+    respelled: Option<String>,
 }
 
 impl Table {
@@ -212,8 +214,17 @@ impl Table {
                 return Err(cell_error(window, cell, "a time without a thousands separator"));
             }
             let text = std::str::from_utf8(&text).map_err(|_| cell_error(window, cell, "text in UTF-8"))?;
+            let may_be_text = matches!(
+                field,
+                Field::Key | Field::Value | Field::Input | Field::Output | Field::Old | Field::New
+            ) && is_respelled(text, *field == Field::Key);
+            if may_be_text && self.respelled.is_none() {
+                self.respelled = Some(text.to_owned());
+            }
             if text.is_empty() {
                 self.json.extend_from_slice(b"null");
+            } else if may_be_text && self.notation.keeps_spelling {
+                self.json.extend_from_slice(quoted(text).as_bytes());
             } else if serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() {
                 self.json.extend_from_slice(text.as_bytes());
             } else if let Some(json) =
@@ -298,6 +309,17 @@ fn cell_error(window: &Window<'_>, cell: Cell, expected: &str) -> ImportError {
         expected: expected.to_owned(),
         found: excerpt(&cell.text(&window.bytes)),
     }
+}
+
+/// Whether a cell is a number that has an exponent or a needless last zero, as versions and hexadecimal ids have by chance. Floats are
+/// usually written as `1.0`, so that counts only for a key.
+fn is_respelled(cell: &str, is_key: bool) -> bool {
+    let has_needless_zero = || {
+        cell.split_once('.').is_some_and(|(_, digits)| (is_key || digits.len() > 1) && digits.ends_with('0'))
+    };
+    cell.starts_with(|c: char| c.is_ascii_digit() || c == '-')
+        && (cell.contains(['e', 'E']) || has_needless_zero())
+        && cell.parse::<f64>().is_ok()
 }
 
 /// Whether a number looks like `1.234`, which may be meant as 1234.

@@ -1,0 +1,51 @@
+//! Numbers of changed rows that drivers give as texts: PostgreSQL's command tags, and the 64-bit integers of etcd's JSON.
+
+use super::deletes::count_in;
+use super::{Functions, with_steps};
+use crate::names::{is_conditional_put, is_update};
+use crate::{History, Op, Value};
+
+/// Makes numbers of them. Only changes that answer whether or how much they have changed are read so.
+pub(super) fn settle(history: &mut History) {
+    let known = Functions::of(history);
+    let is_conditional = |f: &str| is_update(f) || is_conditional_put(f);
+    let counts = |id: u16| {
+        let id = usize::from(id);
+        matches!(&*known.0[id], "delete" | "delete-range" | "cas" | "insert")
+            || is_conditional(&history.functions()[id])
+    };
+    if !history.has_own_answers(&Vec::from_iter((0..known.0.len() as u16).map(counts))) && !known.has("txn") {
+        return;
+    }
+    let answer = |op: &Op<'_>| {
+        let count = count(op.output).filter(|_| op.output != op.input)?;
+        match known.name(op) {
+            "delete" | "delete-range" => Some(deleted(count)),
+            _ => (count <= 1).then_some(Value::Bool(count == 1)),
+        }
+    };
+    let answers = Vec::from_iter(history.ops_of(counts).filter_map(|op| Some((op.index, answer(&op)?))));
+    answers.into_iter().for_each(|(index, answer)| history.set_output(index as usize, answer));
+    let step = |name: &str, rest: &[Value]| {
+        Ok(match (name, rest) {
+            ("delete" | "delete-range", [what, answer]) => {
+                count(answer).map(|count| Value::list([name.into(), what.clone(), deleted(count)]))
+            }
+            _ => None,
+        })
+    };
+    if let Some(txn) = history.function("txn") {
+        history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
+    }
+}
+
+fn deleted(count: i64) -> Value {
+    Value::map(vec![("deleted".into(), count.into())])
+}
+
+fn count(answer: &Value) -> Option<i64> {
+    let text = count_in(answer).as_str()?;
+    let tagged = || ["DELETE ", "UPDATE ", "INSERT 0 "].iter().find_map(|tag| text.strip_prefix(tag));
+    let digits = if answer.as_map().is_some() { text } else { tagged()? };
+    digits.parse::<u32>().ok().map(i64::from)
+}

@@ -8,6 +8,7 @@
 //! allows fewer orders than the truth, the second more.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use squall_history::internal::{clues, with_process_order, with_processes};
 use squall_history::{Builder, Event, EventKind, History, Op, Order, Outcome, ProcessId, Value};
 
 use crate::models::Rule;
@@ -74,7 +75,7 @@ pub(super) fn drained(history: &History, rule: Rule, meanwhile: Meanwhile) -> Op
             }
         }
     }
-    Some(Drained { history: out.finish(), ambiguous })
+    Some(Drained { history: out.finish(clues(history).keeps_process_order), ambiguous })
 }
 
 /// Puts events together again. Where a process would do two things at a time, another one does the second.
@@ -85,6 +86,8 @@ struct Events {
     busy: FxHashSet<ProcessId>,
     /// Who does an operation, or a part of a drain.
     does: FxHashMap<(u32, u32), ProcessId>,
+    /// Who really did each.
+    owners: Vec<ProcessId>,
 }
 
 impl Events {
@@ -95,6 +98,7 @@ impl Events {
             fresh: history.ops().map(|op| op.process).max().map_or(0, |most| most + 1),
             busy: FxHashSet::default(),
             does: FxHashMap::default(),
+            owners: Vec::new(),
         }
     }
 
@@ -113,14 +117,16 @@ impl Events {
         };
         if event.kind == EventKind::Invoke {
             self.does.insert(who, process);
+            self.owners.push(event.process);
         }
         self.time = self.time.max(event.time);
         let event = Event { process, time: self.time, ..event };
         self.builder.push(event).expect("whoever completes has invoked, and time does not go back");
     }
 
-    fn finish(self) -> History {
-        self.builder.finish().expect("events were checked as they came")
+    fn finish(self, keeps_process_order: bool) -> History {
+        let history = self.builder.finish().expect("events were checked as they came");
+        if keeps_process_order { with_process_order(with_processes(history, &self.owners)) } else { history }
     }
 }
 

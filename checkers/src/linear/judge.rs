@@ -2,6 +2,7 @@
 
 use rayon::prelude::*;
 use serde_json::json;
+use squall_history::internal::clues;
 use squall_history::{History, Value};
 
 use super::choose::{self, Fast, Proof, Refutation, Suspects};
@@ -107,6 +108,9 @@ impl<'a> Judge<'a> {
     /// Checks a collection history that contains no drains.
     fn collected(self, history: &History, rule: Rule) -> Verdict {
         let by = Judge { history, ..self };
+        if clues(history).keeps_process_order {
+            return super::in_order::judge_collection(by, rule);
+        }
         by.either(&Collection { rule }, |object| choose::collection(history, object, rule, self.keyed))
     }
 
@@ -122,6 +126,9 @@ impl<'a> Judge<'a> {
         fast: impl Fn(&Object) -> Fast<M> + Sync,
         second: Second<'_, M>,
     ) -> Verdict {
+        if clues(self.history).keeps_process_order {
+            return super::in_order::judge(self, model);
+        }
         let (objects, object_of) = objects(self.history, self.keyed);
         let parallel = objects.len() > 1 && self.history.len() >= PARALLEL && self.budget.threads > 1;
         let by_shape = each(objects.iter().collect(), parallel, |_, object| match fast(object) {

@@ -64,6 +64,9 @@ pub(crate) fn owned<M: Model>(
         Some(other) if completed(other) < completed(call) => Locks::Broken { shape: TURN, call: other },
         _ => Locks::Broken { shape, call },
     };
+    // With coarse or uncertain times a release may begin before its acquire ends. Such a hold has no certain place among the others.
+    let is_sorted = holds.iter().all(|hold| hold.certain.0 < hold.certain.1);
+    let broken = |shape, call| if is_sorted { broken(shape, call) } else { Locks::NotThisShape };
     let mut state = model.init();
     let mut order = Vec::with_capacity(2 * holds.len());
     let mut until = 0;

@@ -20,6 +20,7 @@ mod events;
 mod expand;
 mod explain;
 mod frontier;
+mod in_order;
 mod incremental;
 mod interleaved;
 mod judge;

@@ -37,13 +37,15 @@ pub struct Clues {
     pub times_decrease: bool,
     /// A process begins an operation at the time at which its last one ends, so the two count as concurrent.
     pub has_ties: bool,
+    /// Linearizability is to follow the order of each process there too.
+    pub keeps_process_order: bool,
     /// squall has assigned processes, so they are no sessions or owners.
     pub has_assigned_processes: bool,
     /// The times say which unit they have.
     pub has_units: bool,
     /// An operation has an error but no outcome, which then counts as unknown.
     pub has_bare_errors: bool,
-    /// A cell of a table such as `1.10` or `1e1`, which equals a number that is written otherwise.
+    /// A cell of a table that equals one in another spelling: `1.10`, `1e1`, or a text with spaces around it.
     pub respelled: Option<String>,
     /// A number has too many digits, and is kept as a text.
     pub has_inexact: bool,

@@ -65,6 +65,12 @@ pub fn with_values(
     copy
 }
 
+/// Gives the operations these processes.
+pub fn with_processes(mut history: crate::History, processes: &[crate::ProcessId]) -> crate::History {
+    processes.iter().enumerate().for_each(|(index, &process)| history.set_process(index, process));
+    history
+}
+
 /// Gives each operation a process of its own.
 pub fn without_sessions(mut history: crate::History) -> crate::History {
     (0..history.len()).for_each(|index| history.set_process(index, index as u32));
@@ -83,6 +89,12 @@ pub fn with_ordered_ties(
     }
     copy.order_ties(ordered);
     copy
+}
+
+/// The same history, for a check of linearizability that follows each process even where its operations overlap.
+pub fn with_process_order(mut history: crate::History) -> crate::History {
+    history.clues.keeps_process_order = true;
+    history
 }
 
 /// The same history with times that alone give the order of its events. `None` if operations of one process overlap.

@@ -89,7 +89,7 @@ impl Notation {
         self.status_of(word).is_none().then(|| Notation { statuses: statuses(), ..self.clone() })
     }
 
-    /// The same, but a cell of a table is a text if its number could be written more simply.
+    /// The same, but a cell of a table is a text as it stands if it could be written more simply.
     #[must_use]
     pub fn keeping_spelling(&self) -> Notation {
         Notation { keeps_spelling: true, ..self.clone() }

@@ -6,6 +6,7 @@ mod collections;
 mod drains;
 mod enumerate;
 mod fast;
+mod in_order;
 mod incremental;
 mod lies;
 mod locks;

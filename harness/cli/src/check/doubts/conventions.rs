@@ -255,17 +255,30 @@ pub(super) fn without_case(history: &History) -> Option<Doubt> {
 
 /// SQL's `LIKE` takes `_` in a prefix for any character, and often ignores case.
 pub(super) fn patterns(history: &History) -> Option<Doubt> {
-    let has_near_miss = |scan: &Scan<'_>| {
+    fn has_near_miss<'a>(scan: &Scan<'_>, keys: impl Iterator<Item = &'a Value>) -> bool {
         let Some(prefix) = scan.part("prefix").and_then(Value::as_str) else { return false };
         let fits = |(wanted, its): (char, char)| wanted == '_' || wanted.eq_ignore_ascii_case(&its);
-        let mut others = scan.keys().filter_map(Value::as_str).filter(|key| !key.starts_with(prefix));
+        let mut others = keys.filter_map(Value::as_str).filter(|key| !key.starts_with(prefix));
         others.any(|key| key.len() >= prefix.len() && prefix.chars().zip(key.chars()).all(fits))
+    }
+    let clears = history.ops().filter(|op| op.f == "delete-range").map(|op| Scan {
+        op,
+        range: op.input,
+        rows: op.output,
+    });
+    let keys =
+        history.function("delete-range").map(|_| HashSet::<_>::from_iter(history.keys())).unwrap_or_default();
+    let clear = clears.filter(|it| has_near_miss(it, keys.iter().copied())).nth(SYSTEMATIC - 1);
+    let inexact = || scans(history).filter(|it| has_near_miss(it, it.keys()));
+    // No reading of such a delete is known.
+    let (example, other) = match clear {
+        Some(clear) => (clear, super::without_effects(history)),
+        None => (inexact().nth(SYSTEMATIC - 1)?, without(history, inexact().map(|it| it.op))),
     };
-    let example = scans(history).filter(has_near_miss).nth(SYSTEMATIC - 1)?;
     Some(Doubt {
-        other: without(history, scans(history).filter(has_near_miss).map(|it| it.op)),
+        other,
         advice: format!(
-            "scans such as #{} match {} as SQL's LIKE does: without case, or with any character for `_`. If they should, use keys \
+            "operations such as #{} may match {} as SQL's LIKE does: without case, or with any character for `_`. If they should, use keys \
              that do not differ only so; if not, pass --literal",
             example.op.index, example.range
         ),

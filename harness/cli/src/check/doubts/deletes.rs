@@ -12,6 +12,7 @@ use crate::check::checker::By;
 fn blindly_deleted<'a>(op: &Op<'a>) -> Vec<&'a Value> {
     let is_blind = |(f, _, answer): &(&str, &Value, &Value)| {
         *f == "delete" && (matches!(answer, Value::Nil | Value::Bool(true)) || *answer == op.input)
+            || *f == "w" && answer.is_nil()
     };
     steps(op).into_iter().filter(is_blind).map(|step| step.1).collect()
 }
@@ -59,7 +60,7 @@ pub(super) fn idle_deletes(history: &History, by: &By, verdict: &Verdict) -> Opt
 fn certain_steps(op: &Op<'_>, (f, key, value): (&str, &Value, &Value)) -> Vec<Value> {
     let step = |f: &str, key: &Value, value: &Value| Value::list([f.into(), key.clone(), value.clone()]);
     match f {
-        "w" | "write" | "put" | "insert" => vec![step("w", key, value)],
+        "w" | "write" | "put" | "insert" if !value.is_nil() => vec![step("w", key, value)],
         _ if op.outcome != Outcome::Ok || value.is_nil() => Vec::new(),
         "r" | "read" | "get" => vec![step("r", key, value)],
         "scan" | "rp" => {

@@ -187,3 +187,28 @@ fn no_error_of_clocks_excuses_a_process_that_misses_its_own_change() {
         assert_eq!([judged(2), judged(1)], [Ok(Valid::Yes), Ok(Valid::Unknown)]);
     }
 }
+
+#[test]
+fn a_violation_may_need_the_orders_of_two_processes() {
+    let table = |[first, second]: [i64; 2]| {
+        format!(
+            "process,f,value,start,end\n0,enqueue,1,5,5\n0,enqueue,2,5,5\n1,dequeue,{first},5,5\n1,dequeue,{second},5,5\n"
+        )
+    };
+    assert_eq!(super::valid(&table([1, 2]), "--model fifo-queue"), Ok(Valid::Yes));
+    assert_eq!(super::valid(&table([2, 1]), "--model fifo-queue"), Ok(Valid::Unknown));
+}
+
+#[test]
+fn a_sound_lock_is_valid_although_clocks_differ() {
+    let skewed = each(|it| {
+        let skew = 25 * it["process"].as_i64().unwrap();
+        for at in ["start", "end"] {
+            let time = take(it, at).as_i64().unwrap();
+            it[format!("{at}_us")] = json!(time + skew);
+        }
+    });
+    for verdicts in twins(Lock, skewed, "--clock-error 25us") {
+        assert_eq!(verdicts[0], Ok(Valid::Yes));
+    }
+}

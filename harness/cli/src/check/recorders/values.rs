@@ -288,3 +288,12 @@ fn a_reverse_scan_with_two_bounds_may_call_one_its_start() {
     assert_eq!(valid(&table("[[2,8],[1,7]]"), ""), Ok(Valid::Yes));
     assert_eq!(valid(&table("[[1,7]]"), ""), Ok(Valid::No));
 }
+
+#[test]
+fn spaces_around_a_cell_may_belong_to_its_text() {
+    let table = |rows: &str| format!("f,key,value,start,end\n{rows}");
+    for rows in ["put,a,x ,0,1\nget,a,x,2,3\n", "put,a,1,0,1\nput,a ,2,2,3\nget,a,1,4,5\n"] {
+        assert!(valid(&table(rows), "").unwrap_err().contains("surrounding spaces"));
+    }
+    assert_eq!(valid(&table("put, a, x, 0, 1\nget, a, x, 2, 3\n"), ""), Ok(Valid::Yes));
+}

@@ -51,13 +51,14 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
     }
     if let Some(cell) = &clues.respelled {
         let advice = format!(
-            "a cell such as {cell} is read as a number, whatever its spelling. If these are texts, record JSON lines with strings; if not, pass --literal"
+            "a cell such as `{cell}` is read without surrounding spaces, and a number whatever its spelling. If these are texts as they stand, \
+             record JSON lines with strings; if not, pass --literal"
         );
         offer(VIOLATION, Some(renames.notation.keeping_spelling()), |_, _| true, advice.clone());
         offer(
             super::SUCCESS,
             Some(renames.notation.keeping_spelling()).filter(|_| !renames.is_literal),
-            reads_as_written,
+            if cell.trim() == cell { reads_as_written } else { |_, _| true },
             advice,
         );
     }

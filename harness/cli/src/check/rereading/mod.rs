@@ -187,7 +187,10 @@ impl<'a> Rereading<'a> {
         if uses_time && self.is_unordered {
             return Err(times::CONCATENATED.to_owned());
         }
-        let judge = &|history| judge(Some(by), history).ok();
+        let literal = Case { is_literal: true, ..case };
+        let judge = &|history| {
+            literal.judge(Some(by), Held::General(history), &mut Vec::new()).ok().map(|it| it.1.valid)
+        };
         if valid == Valid::No
             && uses_time
             && self.may_be_merged

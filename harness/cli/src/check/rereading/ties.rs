@@ -1,10 +1,11 @@
-//! Equal times, and those that `--clock-error` has widened. They make operations of different processes concurrent, but each process keeps its order, which ranks cannot express.
+//! Equal times, and those that `--clock-error` has widened. They make operations of different processes concurrent, but each process
+//! keeps its order, which ranks cannot express.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
 use squall_checkers::Valid;
-use squall_checkers::internal::has_order_of_processes;
-use squall_history::internal::{clues, with_ordered_ties};
+use squall_checkers::internal::{REENTRANT, has_order_of_processes};
+use squall_history::internal::{clues, with_ordered_ties, with_process_order};
 use squall_history::{History, Outcome};
 
 use crate::args::Renames;
@@ -14,9 +15,8 @@ use crate::check::command::initial;
 use crate::check::doubts::{HABIT_MIN, is_of_jepsen};
 use crate::check::functions::{self, TRANSACTIONS};
 
-/// For so many processes the history is judged again, each time with the order of one.
+/// For so many processes the check of a workload runs again, each time with the order of one.
 const PROCESSES_MAX: usize = 64;
-const ADVICE: &str = "record times in nanoseconds, or events in their order";
 
 pub(super) const MERGED: &str = "the history is invalid only if events with equal times happened in the order of their lines. If they were \
      written as they happened, pass --ignore-field time; if they were sorted, record finer times";
@@ -37,15 +37,14 @@ impl Ties<'_> {
             .then(|| (self.judge)(with_ordered_ties(self.history, is_ordered, error)))?
     }
 
-    /// Whether the history is valid if each process keeps its order. Only registers and rows have an exact answer.
-    fn is_valid_in_order(&self) -> Option<bool> {
-        let is_of_rows = match self.by {
-            By::Linear(_) => self.by.model().ends_with("register") && self.by.model() != "versioned-register",
-            By::Transactions(..) | By::Any(..) => {
-                matches!(self.by.consistency(), "linearizable" | "strict-serializable")
-            }
-            By::Workload(..) => false,
-        };
+    /// Whether the history is valid if its times are exact, and its lines order equal ones.
+    fn is_valid_as_listed(&self) -> bool {
+        self.ordering(|_| true) == Some(Valid::Yes)
+    }
+
+    /// The answer of the search for rows, which is quicker for registers than the general one.
+    fn as_rows(&self) -> Option<bool> {
+        let is_of_rows = matches!(self.by.model(), "register" | "cas-register" | "multi-register");
         let initial = initial(self.case.args).ok().filter(|_| is_of_rows && self.case.meanings.is_empty())?;
         let mut history = with_ordered_ties(self.history, |_| false, 0);
         functions::settle(&mut history, TRANSACTIONS);
@@ -53,61 +52,62 @@ impl Ties<'_> {
             .then(|| has_order_of_processes(&history, &initial, self.case.budget))?
     }
 
-    /// Says so if a valid history may need a process to reorder its own operations.
-    pub fn hidden_violation(&self) -> Option<String> {
-        let (history, mut crowded) = (self.history, 0);
-        let (mut ends, mut ties) = (HashMap::new(), BTreeMap::<u32, usize>::new());
-        for op in history.ops().filter(|op| op.outcome != Outcome::Info) {
-            if ends.insert(op.process, op.end) >= Some(op.start) {
-                *ties.entry(op.process).or_default() += 1;
-                crowded += usize::from(op.start == op.end);
+    /// Whether the history is valid if each process keeps its order. `None` if that is too hard to tell.
+    fn is_valid_in_order(&self, processes: &BTreeSet<u32>) -> Option<bool> {
+        self.as_rows().or_else(|| self.is_valid_as_listed().then_some(true)).or_else(|| {
+            // The checks of workloads compare pairs of operations, so one process at a time is enough.
+            if matches!(self.by, By::Workload(..)) && self.by.model() != REENTRANT {
+                let mut tried = processes.iter().take(PROCESSES_MAX);
+                let is_violated = tried.any(|process| self.ordering(|it| it == *process) == Some(Valid::No));
+                let is_complete = processes.len() <= PROCESSES_MAX && !self.case.budget.is_stopped();
+                return (is_violated || is_complete).then_some(!is_violated);
             }
-        }
-        ties.first_key_value()?;
-        let reordered = |whose: &str| {
-            if !self.case.args.clock_error.is_zero() {
-                return format!(
-                    "the history is valid only if operations of {whose} took effect in another order than it made them, which no error of a \
-                     clock explains; check without --clock-error to see such a violation, or for registers with --model ordered-map"
-                );
-            }
-            format!(
-                "the history is valid only if operations of {whose} that share a point in time took effect in another order than \
-                 that of their lines; {ADVICE}"
-            )
-        };
-        let is_too_coarse = history.len() >= HABIT_MIN && 4 * crowded > 3 * history.len();
-        match self.is_valid_in_order() {
-            Some(true) if !is_too_coarse => return None,
-            Some(false) => return Some(reordered("a process")),
-            _ if self.ordering(|_| true) == Some(Valid::Yes) => return None,
-            _ => {}
-        }
-        if is_too_coarse || ties.len() > PROCESSES_MAX {
-            let all = history.len();
-            let tied = ties.values().sum::<usize>();
-            return Some(format!(
-                "the times are too coarse: {tied} of {all} operations cannot be told from the last of their process by time, so their \
-                 order is not known; {ADVICE}"
-            ));
-        }
-        let process =
-            ties.into_keys().find(|process| self.ordering(|it| it == *process) != Some(Valid::Yes))?;
-        Some(match self.case.budget.is_stopped() {
-            true => {
-                format!("the time limit was reached while operations with equal times were ordered; {ADVICE}")
-            }
-            false => reordered(&format!("process {process}")),
+            let valid = (self.judge)(with_process_order(with_ordered_ties(self.history, |_| false, 0)));
+            (valid != Some(Valid::Unknown)).then_some(valid == Some(Valid::Yes))
         })
     }
 
-    /// Whether a violation is gone if equal times only order the events of each process.
-    pub fn need_order_of_lines(&self) -> bool {
-        self.is_valid_in_order().unwrap_or_else(|| {
-            let processes = BTreeSet::from_iter(self.history.ops().map(|op| op.process));
-            let mut tried = processes.into_iter().take(PROCESSES_MAX);
-            !tried.any(|process| self.ordering(|it| it == process) == Some(Valid::No))
+    /// Says so if a valid history may need a process to reorder its own operations.
+    pub fn hidden_violation(&self) -> Option<String> {
+        let (mut ends, mut tied, mut crowded) = (HashMap::new(), BTreeSet::new(), 0);
+        for op in self.history.ops().filter(|op| op.outcome != Outcome::Info) {
+            if ends.insert(op.process, op.end) >= Some(op.start) {
+                tied.insert(op.process);
+                crowded += usize::from(op.start == op.end);
+            }
+        }
+        tied.first()?;
+        let (what, advice) = match self.case.args.clock_error.is_zero() {
+            true => ("that share a point in time", "record times in nanoseconds, or events in their order"),
+            false => (
+                "that --clock-error lets overlap",
+                "a check with a smaller error, or of registers with --model ordered-map, says more",
+            ),
+        };
+        let all = self.history.len();
+        if all >= HABIT_MIN && 4 * crowded > 3 * all {
+            return (!self.is_valid_as_listed()).then(|| {
+                format!("the times are too coarse: {crowded} of {all} operations take none, so their order is not known; {advice}")
+            });
+        }
+        Some(match self.is_valid_in_order(&tied) {
+            Some(true) => return None,
+            Some(false) => format!(
+                "the history is valid only if operations of one process {what} took effect in another order than it made them; {advice}"
+            ),
+            None if self.case.budget.is_stopped() => {
+                format!("the time limit was reached while operations {what} were ordered; {advice}")
+            }
+            None => format!(
+                "the times are too coarse: no order of the operations {what} was found that follows each process; {advice}"
+            ),
         })
+    }
+
+    /// Whether a violation may be gone if equal times only order the events of each process.
+    pub fn need_order_of_lines(&self) -> bool {
+        let processes = BTreeSet::from_iter(self.history.ops().map(|op| op.process));
+        self.ordering(|_| false) != Some(Valid::No) && self.is_valid_in_order(&processes) != Some(false)
     }
 }
 

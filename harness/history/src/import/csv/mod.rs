@@ -196,8 +196,10 @@ impl Table {
         }
         // In a table that is not padded, spaces belong to the values: appended pieces often end with one.
         let is_padded = |(column, cell): (&(String, Field), &Cell)| {
-            !matches!(column.1, Field::Value | Field::Input | Field::Output | Field::Error | Field::Beside)
-                && cell.untrimmed(bytes) != cell.text(bytes)
+            !matches!(
+                column.1,
+                Field::Key | Field::Value | Field::Input | Field::Output | Field::Error | Field::Beside
+            ) && cell.untrimmed(bytes) != cell.text(bytes)
         };
         self.is_padded |= self.columns.iter().zip(&self.cells).any(is_padded);
         self.has_appends |= self.cells.iter().any(|cell| cell.text(bytes).eq_ignore_ascii_case(b"append"));
@@ -214,17 +216,20 @@ impl Table {
                 return Err(cell_error(window, cell, "a time without a thousands separator"));
             }
             let text = std::str::from_utf8(&text).map_err(|_| cell_error(window, cell, "text in UTF-8"))?;
+            let whole = cell.untrimmed(bytes);
+            let whole = String::from_utf8_lossy(&whole);
             let may_be_text = matches!(
                 field,
                 Field::Key | Field::Value | Field::Input | Field::Output | Field::Old | Field::New
-            ) && is_respelled(text, *field == Field::Key);
+            ) && (is_respelled(text, *field == Field::Key)
+                || !self.is_padded && whole.len() > text.len());
             if may_be_text && self.respelled.is_none() {
-                self.respelled = Some(text.to_owned());
+                self.respelled = Some(whole.to_string());
             }
-            if text.is_empty() {
+            if may_be_text && self.notation.keeps_spelling {
+                self.json.extend_from_slice(quoted(&whole).as_bytes());
+            } else if text.is_empty() {
                 self.json.extend_from_slice(b"null");
-            } else if may_be_text && self.notation.keeps_spelling {
-                self.json.extend_from_slice(quoted(text).as_bytes());
             } else if serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() {
                 self.json.extend_from_slice(text.as_bytes());
             } else if let Some(json) =
@@ -235,8 +240,7 @@ impl Table {
                 && !self.is_padded
                 && matches!(field, Field::Value | Field::Input | Field::Output)
             {
-                self.json
-                    .extend_from_slice(quoted(&String::from_utf8_lossy(&cell.untrimmed(bytes))).as_bytes());
+                self.json.extend_from_slice(quoted(&whole).as_bytes());
             } else {
                 self.json.extend_from_slice(quoted(text).as_bytes());
             }
@@ -318,7 +322,7 @@ fn is_respelled(cell: &str, is_key: bool) -> bool {
         cell.split_once('.').is_some_and(|(_, digits)| (is_key || digits.len() > 1) && digits.ends_with('0'))
     };
     cell.starts_with(|c: char| c.is_ascii_digit() || c == '-')
-        && (cell.contains(['e', 'E']) || has_needless_zero())
+        && (cell.contains(['e', 'E']) || has_needless_zero() || cell == "-0")
         && cell.parse::<f64>().is_ok()
 }
 

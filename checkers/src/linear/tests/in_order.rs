@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use squall_history::History;
 use squall_history::import::{Options as Import, Reader};
 use squall_history::internal::with_process_order;
 
@@ -67,8 +68,7 @@ fn has_order(left: &[Call], held: &Held, model: ModelName) -> bool {
     left.iter().all(|it| it.end.is_none()) || (0..left.len()).any(may_be_next)
 }
 
-/// The verdicts without and with the order of processes.
-fn judged(calls: &[Call], model: ModelName) -> [Valid; 2] {
+fn history(calls: &[Call], model: ModelName) -> History {
     let names = if model == ModelName::Stack { ["pop", "push"] } else { ["dequeue", "enqueue"] };
     let number = |it: Option<u64>| it.map_or(String::new(), |it| it.to_string());
     let row = |it: &Call| {
@@ -83,9 +83,19 @@ fn judged(calls: &[Call], model: ModelName) -> [Valid; 2] {
         )
     };
     let table = format!("process,f,key,value,start,end\n{}", String::from_iter(calls.iter().map(row)));
-    let history = Reader::new(&Import::default()).read(table.as_bytes()).unwrap().imported.history.general();
-    [history.clone(), with_process_order(history)]
-        .map(|it| check_model(&it, &Options::new(model), &Budget::default()).valid)
+    Reader::new(&Import::default()).read(table.as_bytes()).unwrap().imported.history.general()
+}
+
+fn in_order(calls: &[Call], model: ModelName) -> Valid {
+    check_model(&with_process_order(history(calls, model)), &Options::new(model), &Budget::default()).valid
+}
+
+/// The verdicts without and with the order of processes.
+fn judged(calls: &[Call], model: ModelName) -> [Valid; 2] {
+    [
+        check_model(&history(calls, model), &Options::new(model), &Budget::default()).valid,
+        in_order(calls, model),
+    ]
 }
 
 #[test]
@@ -119,5 +129,24 @@ fn finds_the_order_of_a_long_history() {
         let swapped =
             [call(0, true, 1), call(0, true, 2), call(last, false, first), call(last, false, second)];
         assert_ne!(judged(&[&calls[..], &swapped].concat(), model)[1], Valid::Yes, "{model:?}, seed {seed}");
+    }
+}
+
+#[test]
+fn repeated_elements_excuse_no_order_in_a_long_history() {
+    for model in [ModelName::FifoQueue, ModelName::Stack] {
+        let mut calls = draw(&mut Dice::new(1), model, (1_000, 8), false);
+        calls.iter_mut().for_each(|it| it.element = it.element.map(|element| element % 3));
+        let taken = if model == ModelName::Stack { [1, 2] } else { [2, 1] };
+        let elements = [1, 2, 1, 2].into_iter().zip([true; 4]).chain(taken.into_iter().zip([false; 2]));
+        calls.extend(elements.map(|(element, adds)| Call {
+            process: 0,
+            key: 2,
+            adds,
+            element: Some(element),
+            start: 900,
+            end: Some(900),
+        }));
+        assert_ne!(in_order(&calls, model), Valid::Yes, "{model:?}");
     }
 }

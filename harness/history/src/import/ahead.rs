@@ -145,7 +145,7 @@ impl<'a> Rest<'a> {
     #[inline]
     pub fn int(&mut self) -> Option<i64> {
         let is_negative = self.skip(b"-");
-        let size = i64::try_from(self.count()?).ok()?;
+        let size = i64::try_from(self.count()?).ok().filter(|&size| size > 0 || !is_negative)?;
         Some(if is_negative { -size } else { size })
     }
 

@@ -210,6 +210,7 @@ fn command_tags_and_counts_in_texts_are_numbers_of_rows() {
         ("del", json!("DELETE 1"), json!("DELETE 0")),
         ("del", json!({"deleted": "1"}), json!({"deleted": "0"})),
         ("cas", json!("UPDATE 1"), json!("UPDATE 0")),
+        ("cas", json!({"rowCount": 1}), json!({"rowCount": 0})),
         ("put-if-present", json!("UPDATE 1"), json!("UPDATE 0")),
     ] {
         judges(Map(f), answering(f, yes, no), "");
@@ -257,4 +258,15 @@ fn a_cas_that_changes_nothing_may_count_no_row() {
     let table = format!("f|input|output|start|end\nput|1||0|1\n{calls}");
     assert!(super::valid(&table, "").unwrap_err().contains("matched rows"));
     assert_eq!(super::valid(&table, "--literal"), Ok(super::Valid::No));
+}
+
+#[test]
+fn an_update_that_changes_nothing_may_count_no_row() {
+    let table = |second: i64| {
+        format!(
+            "f|key|input|output|start|end\nput|a|7||0|1\nput-if-present|a|8|1|2|3\nput-if-present|a|{second}|0|4|5\n"
+        )
+    };
+    assert!(super::valid(&table(8), "").unwrap_err().contains("matched rows"));
+    assert_eq!(super::valid(&table(9), ""), Ok(super::Valid::No));
 }

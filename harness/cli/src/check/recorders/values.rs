@@ -242,6 +242,8 @@ fn a_stale_text_may_be_the_same_number_as_the_last() {
     };
     assert!(valid(&table(["1.1", "1.10", "1.1"]), "").unwrap_err().contains("whatever its spelling"));
     assert_eq!(valid(&table(["1.20", "1.10", "1.1"]), ""), Ok(Valid::Yes));
+    let merged = "f,key,value,start,end\nput,1.1,7,0,1\nget,1.10,7,2,3\n";
+    assert!(valid(merged, "").unwrap_err().contains("whatever its spelling"));
 }
 
 #[test]
@@ -292,7 +294,11 @@ fn a_reverse_scan_with_two_bounds_may_call_one_its_start() {
 #[test]
 fn spaces_around_a_cell_may_belong_to_its_text() {
     let table = |rows: &str| format!("f,key,value,start,end\n{rows}");
-    for rows in ["put,a,x ,0,1\nget,a,x,2,3\n", "put,a,1,0,1\nput,a ,2,2,3\nget,a,1,4,5\n"] {
+    for rows in [
+        "put,a,x ,0,1\nget,a,x,2,3\n",
+        "put,a,1,0,1\nput,a ,2,2,3\nget,a,1,4,5\n",
+        "put,0,1,0,1\nput,-0,2,2,3\nget,0,1,4,5\n",
+    ] {
         assert!(valid(&table(rows), "").unwrap_err().contains("surrounding spaces"));
     }
     assert_eq!(valid(&table("put, a, x, 0, 1\nget, a, x, 2, 3\n"), ""), Ok(Valid::Yes));

@@ -62,6 +62,10 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
             advice,
         );
     }
+    if clues.has_idle_updates {
+        let advice = "if an update answers the number of changed rows, as in MySQL, record that of matched rows; if not, pass --literal";
+        offer(VIOLATION, renames.notation.with_status("0", "fail"), |_, _| true, advice.to_owned());
+    }
     for (_, word, what) in [
         (clues.has_blank_errors && clues.omits_errors, "", "the error \"\""),
         (clues.has_zero_codes, "0", "the code 0"),
@@ -112,13 +116,14 @@ fn adds_answers(first: &History, other: &History) -> bool {
     has_other_answers(first, other) && first.ops().zip(other.ops()).all(is_added)
 }
 
-/// Whether values come back in the spelling in which they were written, and different ones only then differ.
+/// Whether values come back in the spelling in which they were written, and some values or keys differ only in that.
 fn reads_as_written(first: &History, other: &History) -> bool {
     fn written(history: &History) -> HashSet<&Value> {
         history.ops().map(|op| op.input.as_pair().map_or(op.input, |(_, new)| new)).collect()
     }
     let all = written(other);
     let is_read = |op: &Op<'_>| matches!(usual_name(&plain_name(op.f)), Some("read" | "dequeue"));
-    all.len() > written(first).len()
+    let keys = |history: &History| HashSet::<&Value>::from_iter(history.keys()).len();
+    (all.len() > written(first).len() || keys(other) > keys(first))
         && other.ops().filter(is_read).all(|op| op.output.is_nil() || all.contains(op.output))
 }

@@ -1,4 +1,4 @@
-//! Numbers of changed rows that drivers give as texts: PostgreSQL's command tags, and the 64-bit integers of etcd's JSON.
+//! Numbers of changed rows as drivers give them: PostgreSQL's command tags, `rowCount`, and the texts that etcd's JSON has for integers.
 
 use super::deletes::count_in;
 use super::{Functions, with_steps};
@@ -18,11 +18,14 @@ pub(super) fn settle(history: &mut History) {
         return;
     }
     let answer = |op: &Op<'_>| {
-        let count = count(op.output).filter(|_| op.output != op.input)?;
-        match known.name(op) {
-            "delete" | "delete-range" => Some(deleted(count)),
-            _ => (count <= 1).then_some(Value::Bool(count == 1)),
+        let count = count(op.output).filter(|_| op.output != op.input);
+        if matches!(known.name(op), "delete" | "delete-range") {
+            return count.map(deleted);
         }
+        // A document with a `count` may be the value that was found.
+        let is_of_rows = matches!(op.output.as_map(), Some([(name, _)]) if name.as_map_key().to_lowercase().contains("row"));
+        let count = count.or(count_in(op.output).as_int().filter(|_| is_of_rows))?;
+        matches!(count, 0..=1).then_some(Value::Bool(count == 1))
     };
     let answers = Vec::from_iter(history.ops_of(counts).filter_map(|op| Some((op.index, answer(&op)?))));
     answers.into_iter().for_each(|(index, answer)| history.set_output(index as usize, answer));

@@ -1,11 +1,15 @@
 //! Writes that only replace a row, as SQL's `UPDATE`. A success has found a row, and a refusal has found none.
 
+use rustc_hash::FxHashSet;
+
 use super::deletes::count_in;
 use super::{took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::is_update;
 use crate::reply::{UNMATCHED, was_found};
 use crate::{History, Op, Outcome, Value};
+
+const UNCLEAR: &str = "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found";
 
 /// Makes a transaction of each that may have succeeded, and a read of each refusal.
 pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
@@ -27,20 +31,23 @@ pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
         }
     };
     let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
-    let has_found = |op: &Op<'_>| {
-        match op.outcome {
+    let is_unmatched = |op: &Op<'_>| {
+        history.meta(op.index as usize).is_some_and(|it| it.error.as_deref() == Some(UNMATCHED))
+    };
+    let has_found = |op: &Op<'_>| match op.outcome {
         Outcome::Info => Ok(Some(true)),
-        Outcome::Fail => Ok(history.meta(op.index as usize).and_then(|it| it.error.as_deref()).filter(|it| *it == UNMATCHED).map(|_| false)),
+        Outcome::Fail => Ok(is_unmatched(op).then_some(false)),
         // Redis answers `OK` or null.
         Outcome::Ok if is_blank(op) && !(says_yes && says_no) => Ok(Some(!says_yes && op.output.is_nil())),
-        Outcome::Ok => flag(op).map(Some).ok_or_else(|| {
-            unclear(op, "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found")
-        }),
-    }
+        Outcome::Ok => flag(op).map(Some).ok_or_else(|| unclear(op, UNCLEAR)),
     };
-    for (index, has_found) in
-        Result::<Vec<_>, _>::from_iter(updates().map(|op| has_found(&op).map(|it| (op.index as usize, it))))?
-    {
+    let found =
+        Result::<Vec<_>, _>::from_iter(updates().map(|op| has_found(&op).map(|it| (op.index as usize, it))))?;
+    let is_zero = |op: &Op<'_>| *op.output == Value::Int(0);
+    let zeros = FxHashSet::from_iter(updates().filter(is_zero).map(|op| (op.key, op.input)));
+    history.clues.has_idle_updates =
+        !zeros.is_empty() && history.ops().any(|op| !is_zero(&op) && zeros.contains(&(op.key, op.input)));
+    for (index, has_found) in found {
         let op = history.op(index);
         let step = |name: &str, value: Value| Value::list([name.into(), op.key.clone(), value]);
         let steps = Value::list([step("delete", was_found(true)), step("w", op.input.clone())]);

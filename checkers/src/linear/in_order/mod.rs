@@ -3,11 +3,13 @@
 //! Such an order is no interval order, so objects cannot be judged one by one, and none of the other algorithms applies. This is a
 //! depth-first search of the whole history that remembers where it has been. It only decides, and explains nothing.
 
+mod elements;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use squall_history::{History, NEVER};
+use squall_history::NEVER;
 
 use super::judge::{Judge, NAME};
 use super::problem::{Call, project};
@@ -16,35 +18,41 @@ use super::split::objects;
 use crate::models::{Collection, Effect, Model, Rule};
 use crate::txn::findings::Finding;
 use crate::{Budget, Valid, Verdict};
+use elements::{Elements, are_unique};
 
 /// The limit on work: a base, and so much for each operation.
 const WORK_MAX: (u64, u64) = (4_000_000, 2_000);
 /// That for a FIFO queue or a stack, before it is tried as a pool.
-const ORDERED_WORK_MAX: (u64, u64) = (100_000, 20);
-/// So many calls on each side of a call are looked at for those that it would block.
+const ORDERED_WORK_MAX: (u64, u64) = (1_000_000, 100);
+/// So many calls are looked at for a read that a change would spoil.
 const NEAR: usize = 128;
 
 pub(super) fn judge<M: Model>(by: Judge<'_>, model: &M) -> Verdict {
-    within(by, (model, model), WORK_MAX)
+    within(by, (model, model), Rule::Any, WORK_MAX)
 }
 
 /// Whether the order of two additions was right shows only when their elements leave, which is too late for the search of a long history.
-/// So that is searched as a pool in which no element may block one that certainly leaves before it.
+/// So one with unique elements is searched as a pool in which none may block another that certainly leaves before it.
 pub(super) fn judge_collection(by: Judge<'_>, rule: Rule) -> Verdict {
     let model = &Collection { rule };
-    if matches!(rule, Rule::Least | Rule::Any) {
-        return judge(by, model);
+    if matches!(rule, Rule::Least | Rule::Any) || !are_unique(by.history) {
+        return within(by, (model, model), rule, WORK_MAX);
     }
-    match within(by, (model, model), ORDERED_WORK_MAX) {
+    match within(by, (model, model), rule, ORDERED_WORK_MAX) {
         exact if exact.valid == Valid::Unknown => {
-            within(by, (model, &Collection { rule: Rule::Any }), WORK_MAX)
+            within(by, (model, &Collection { rule: Rule::Any }), rule, WORK_MAX)
         }
         exact => exact,
     }
 }
 
-/// The first model reads the operations, and the second has their states.
-fn within<M: Model>(by: Judge<'_>, (reader, model): (&M, &M), (base, each): (u64, u64)) -> Verdict {
+/// The first model reads the operations, and the second has their states. Elements leave by the `rule`.
+fn within<M: Model>(
+    by: Judge<'_>,
+    (reader, model): (&M, &M),
+    rule: Rule,
+    (base, each): (u64, u64),
+) -> Verdict {
     let problem = match project(reader, by.history, 0..by.history.len() as u32) {
         Ok(problem) => problem,
         Err(bad) => return Verdict::misfit(NAME, bad.to_string()),
@@ -52,7 +60,8 @@ fn within<M: Model>(by: Judge<'_>, (reader, model): (&M, &M), (base, each): (u64
     let observes = Vec::from_iter(problem.classes.iter().map(|op| model.effect(op) == Effect::Observes));
     let (mut states, limit) =
         (Interned::new(model, &problem.classes), base + each * problem.calls.len() as u64);
-    match Search::new(by, &problem.calls, states.spec()).run(&observes, limit, by.budget) {
+    let elements = Elements::of(by.history, &problem.calls, rule);
+    match Search::new(by, &problem.calls, states.spec(), elements).run(&observes, limit, by.budget) {
         Some(true) => Verdict::valid(NAME),
         Some(false) => {
             let text = "No legal order follows both real time and the order of each process.".to_owned();
@@ -78,16 +87,13 @@ struct Choice {
 }
 
 struct Search<'a> {
-    history: &'a History,
     calls: &'a [Call],
     spec: Spec<'a>,
     object: Vec<u32>,
     /// The calls that wait for each: the next answered one of its process, and the unanswered ones before that.
     next: Vec<Vec<u32>>,
     by_end: Vec<u32>,
-    /// For each call that adds a unique element to a FIFO queue or a stack, the answered call that takes it, or `NEVER`.
-    taker: FxHashMap<u32, u32>,
-    is_stack: bool,
+    elements: Elements,
     /// The calls that wait for nobody: the answered ones, and the others.
     ready: [BTreeSet<u32>; 2],
     is_done: Vec<bool>,
@@ -102,7 +108,7 @@ fn mixed(one: u32, other: u32) -> u64 {
 }
 
 impl<'a> Search<'a> {
-    fn new(by: Judge<'a>, calls: &'a [Call], mut spec: Spec<'a>) -> Self {
+    fn new(by: Judge<'a>, calls: &'a [Call], mut spec: Spec<'a>, elements: Elements) -> Self {
         let (all, object_of) = objects(by.history, by.keyed);
         let (mut next, mut ready) = (vec![Vec::new(); calls.len()], [BTreeSet::new(), BTreeSet::new()]);
         let mut last = FxHashMap::<u32, u32>::default();
@@ -116,9 +122,7 @@ impl<'a> Search<'a> {
         }
         let mut by_end = Vec::from_iter((0..calls.len() as u32).filter(|&at| !calls[at as usize].is_open()));
         by_end.sort_unstable_by_key(|&at| calls[at as usize].completed);
-        let has_order = matches!(by.name, "fifo-queue" | "stack");
         Search {
-            history: by.history,
             calls,
             object: calls
                 .iter()
@@ -126,8 +130,7 @@ impl<'a> Search<'a> {
                 .collect(),
             next,
             by_end,
-            taker: if has_order { takers(by.history, calls) } else { FxHashMap::default() },
-            is_stack: by.name == "stack",
+            elements,
             ready,
             is_done: vec![false; calls.len()],
             state: vec![spec.init(); all.len()],
@@ -162,11 +165,11 @@ impl<'a> Search<'a> {
             };
             let (before, after) = self.step(call);
             let is_idle = after == before && self.calls[call as usize].is_open();
-            if after == NONE || is_idle || self.blocks_an_element(call, &path) {
+            if after == NONE || is_idle || self.elements.would_block(call) {
                 continue;
             }
             self.toggle(call, after);
-            path.last_mut()?.taken = Some((call, before));
+            choice.taken = Some((call, before));
             if seen.insert(self.hash) {
                 path.push(self.choice(passed, observes));
             }
@@ -224,6 +227,7 @@ impl<'a> Search<'a> {
         let before = std::mem::replace(&mut self.state[object as usize], state);
         self.hash ^= mixed(NEVER, call) ^ mixed(object, before) ^ mixed(object, state);
         self.is_done[call as usize] = is_done;
+        self.elements.note(call, is_done);
         for (at, is_ready) in
             self.next[call as usize].iter().map(|&at| (at, is_done)).chain([(call, !is_done)])
         {
@@ -231,41 +235,4 @@ impl<'a> Search<'a> {
             _ = if is_ready { ready.insert(at) } else { ready.remove(&at) };
         }
     }
-
-    /// Whether an element that is added now would be in the way of one that leaves before it. The search would only learn that when they leave.
-    fn blocks_an_element(&self, call: u32, path: &[Choice]) -> bool {
-        let Some(&own) = self.taker.get(&call) else { return false };
-        let process = |at: u32| self.history.op(self.calls[at as usize].index as usize).process;
-        let precedes = |its: u32| {
-            own == NEVER
-                || self.calls[its as usize].completed < self.calls[own as usize].invoked
-                || its < own && process(its) == process(own)
-        };
-        let leaves_first = |other: u32| {
-            self.object[other as usize] == self.object[call as usize]
-                && self
-                    .taker
-                    .get(&other)
-                    .is_some_and(|&its| its != NEVER && !self.is_done[its as usize] && precedes(its))
-        };
-        if self.is_stack {
-            return path.iter().rev().take(NEAR).filter_map(|it| it.taken).any(|it| leaves_first(it.0));
-        }
-        let near = (call as usize).saturating_sub(NEAR)..self.calls.len().min(call as usize + NEAR);
-        near.into_iter().any(|at| !self.is_done[at] && leaves_first(at as u32))
-    }
-}
-
-/// For each call that adds an element which no other call adds, the call that takes it.
-fn takers(history: &History, calls: &[Call]) -> FxHashMap<u32, u32> {
-    let ops = || (0..).zip(calls).map(|(at, call)| (at, history.op(call.index as usize)));
-    let mut adders = FxHashMap::default();
-    for (at, op) in ops().filter(|it| matches!(it.1.f, "enqueue" | "push")) {
-        adders.entry((op.key, op.input)).and_modify(|only| *only = None).or_insert(Some(at));
-    }
-    let takes = || ops().filter(|it| matches!(it.1.f, "dequeue" | "pop"));
-    // An unanswered call may have taken any element.
-    let are_known = takes().all(|(at, _)| !calls[at as usize].is_open());
-    let left = adders.values().flatten().filter(|_| are_known).map(|&adder| (adder, NEVER));
-    left.chain(takes().filter_map(|(at, op)| Some(((*adders.get(&(op.key, op.output))?)?, at)))).collect()
 }

@@ -23,7 +23,7 @@ use elements::{Elements, are_unique};
 /// The limit on work: a base, and so much for each operation.
 const WORK_MAX: (u64, u64) = (4_000_000, 2_000);
 /// That for a FIFO queue or a stack, before it is tried as a pool.
-const ORDERED_WORK_MAX: (u64, u64) = (1_000_000, 100);
+const ORDERED_WORK_MAX: (u64, u64) = (200_000, 30);
 /// So many calls are looked at for a read that a change would spoil.
 const NEAR: usize = 128;
 

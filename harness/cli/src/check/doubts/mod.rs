@@ -2,11 +2,11 @@
 
 mod arguments;
 mod conventions;
-mod deletes;
 mod errors;
 #[cfg(test)]
 mod form_tests;
 mod leftovers;
+mod missing;
 mod ranges;
 mod reads;
 #[cfg(test)]
@@ -144,7 +144,7 @@ pub(super) fn settle(
         (true, &conventions::other_keys),
         (true, &conventions::unrelated_bounds),
         (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &|history| {
-            deletes::idle_deletes(history, by, verdict)
+            missing::missing_rows(history, by, verdict)
         }),
         (may_have_leftovers && !is_counter, &leftovers::elements),
         (may_have_leftovers && !is_counter && is_of_objects, &leftovers::rows),

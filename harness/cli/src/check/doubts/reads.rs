@@ -327,8 +327,7 @@ pub(super) fn first_changes(history: &History) -> Option<Doubt> {
 
 /// A write of null is a delete, but a store that also has deletes, or lists its keys, may keep it as a value.
 pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
-    let is_null = |op: &Op<'_>| matches!(op.f, "write" | "insert") && op.input.is_nil() && !op.key.is_nil();
-
+    let is_null = |op: &Op<'_>| matches!(op.f, "write" | "insert") && op.input.is_nil() && history.is_keyed();
     let first = history
         .ops()
         .find(|op| matches!(op.f, "delete" | "scan"))

@@ -215,6 +215,10 @@ fn command_tags_and_counts_in_texts_are_numbers_of_rows() {
     ] {
         judges(Map(f), answering(f, yes, no), "");
     }
+    // A failure says nothing of the row, so the broken twin passes.
+    let verdicts =
+        super::twins(Map("cas"), answering("cas", json!("UPDATE 1"), json!("UPDATE 0")), "--status *0=fail");
+    assert!(verdicts.iter().flatten().all(|it| *it == Ok(super::Valid::Yes)), "{verdicts:?}");
 }
 
 #[test]
@@ -264,9 +268,9 @@ fn a_cas_that_changes_nothing_may_count_no_row() {
 fn an_update_that_changes_nothing_may_count_no_row() {
     let table = |second: i64| {
         format!(
-            "f|key|input|output|start|end\nput|a|7||0|1\nput-if-present|a|8|1|2|3\nput-if-present|a|{second}|0|4|5\n"
+            "f|key|input|output|start|end\nput|a|1||0|1\nput-if-present|a|0|1|2|3\nput-if-present|a|{second}|0|4|5\n"
         )
     };
-    assert!(super::valid(&table(8), "").unwrap_err().contains("matched rows"));
+    assert!(super::valid(&table(0), "").unwrap_err().contains("matched rows"));
     assert_eq!(super::valid(&table(9), ""), Ok(super::Valid::No));
 }

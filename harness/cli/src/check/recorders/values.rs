@@ -303,3 +303,26 @@ fn spaces_around_a_cell_may_belong_to_its_text() {
     }
     assert_eq!(valid(&table("put, a, x, 0, 1\nget, a, x, 2, 3\n"), ""), Ok(Valid::Yes));
 }
+
+#[test]
+fn repeatable_read_may_allow_a_missing_row_to_appear() {
+    let judged = |read: fn(i64) -> Json, flags: &str| {
+        let txn = |at: i64, steps: Json| json!({"f": "txn", "value": steps, "start": at, "end": at + 5});
+        let mut records = Vec::from_iter((1..40).map(|at| txn(10 * at, json!([["w", 9, at]]))));
+        records.extend([1, 2].map(|key| txn(500, json!([read(key), ["w", 3 - key, 1]]))));
+        valid(&lines(records), &format!("--model ordered-map --consistency {flags}"))
+    };
+    let point = |key| json!(["r", key, null]);
+    assert!(judged(point, "repeatable-read").unwrap_err().contains("phantoms"));
+    assert_eq!(
+        [judged(point, "repeatable-read --literal"), judged(point, "serializable")],
+        [Ok(Valid::No), Ok(Valid::No)]
+    );
+    assert_eq!(judged(|key| json!(["scan", [key, key + 1], []]), "repeatable-read"), Ok(Valid::Yes));
+}
+
+#[test]
+fn an_empty_cell_may_be_the_value_of_an_empty_key() {
+    let table = "f,key,input,output,start,end\nput,a,1,,0,1\nput,,,,2,3\ndel,,,true,4,5\ndel,,,false,6,7\n";
+    assert!(valid(table, "").unwrap_err().contains("writes null"));
+}

@@ -79,10 +79,7 @@ impl Ties<'_> {
         tied.first()?;
         let (what, advice) = match self.case.args.clock_error.is_zero() {
             true => ("that share a point in time", "record times in nanoseconds, or events in their order"),
-            false => (
-                "that --clock-error lets overlap",
-                "a check with a smaller error, or of registers with --model ordered-map, says more",
-            ),
+            false => ("that --clock-error lets overlap", "pass a smaller error if the clocks allow it"),
         };
         let all = self.history.len();
         if all >= HABIT_MIN && 4 * crowded > 3 * all {

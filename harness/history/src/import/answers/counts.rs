@@ -3,10 +3,11 @@
 use super::deletes::count_in;
 use super::{Functions, with_steps};
 use crate::names::{is_conditional_put, is_update};
+use crate::notation::Notation;
 use crate::{History, Op, Value};
 
-/// Makes numbers of them. Only changes that answer whether or how much they have changed are read so.
-pub(super) fn settle(history: &mut History) {
+/// Makes numbers of those that the user has given no status. Only changes that answer whether or how much they have changed are read so.
+pub(super) fn settle(history: &mut History, notation: &Notation) {
     let known = Functions::of(history);
     let is_conditional = |f: &str| is_update(f) || is_conditional_put(f);
     let counts = |id: u16| {
@@ -27,6 +28,7 @@ pub(super) fn settle(history: &mut History) {
         let count = count.or(count_in(op.output).as_int().filter(|_| is_of_rows))?;
         matches!(count, 0..=1).then_some(Value::Bool(count == 1))
     };
+    let answer = |op: &Op<'_>| answer(op).filter(|_| !notation.names(op.output));
     let answers = Vec::from_iter(history.ops_of(counts).filter_map(|op| Some((op.index, answer(&op)?))));
     answers.into_iter().for_each(|(index, answer)| history.set_output(index as usize, answer));
     let step = |name: &str, rest: &[Value]| {

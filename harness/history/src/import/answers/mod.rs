@@ -45,7 +45,7 @@ pub(super) fn settle(
         deletes::of_bare_successes(history);
     }
     name_steps(history);
-    counts::settle(history);
+    counts::settle(history, notation);
     cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;

@@ -3,7 +3,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Functions, TAKE, are_flags, held, took_effect, with_steps};
-use crate::names::is_swap;
+use crate::names::{is_swap, is_update};
 use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
 use crate::reply::{CHANGES, DECLINABLE, DECLINED, UNMATCHED, flagged_default, of_absence, own_flag};
 use crate::{History, Op, Outcome, Value};
@@ -56,7 +56,7 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
                 if matches!(status, NOT_FOUND | MISMATCH) {
                     history.set_error(index, status);
                 }
-                if status == NOT_STORED && crate::names::is_update(history.op(index).f) {
+                if status == NOT_STORED && is_update(history.op(index).f) {
                     history.set_error(index, UNMATCHED);
                 }
                 history.set_failed(index);
@@ -175,7 +175,9 @@ fn of_function(
         && [true, false].iter().all(|&it| all.clone().any(|op| took_effect(op.output) == Some(it)));
     let finds_values = f == "read" && known.has("write") || matches!(f, "dequeue" | TAKE);
     // Where all calls answer one of a few codes, an answer equals its argument only by chance.
-    let are_codes = DECLINABLE.contains(&f) && notation.has_statuses() && are_flags(all.clone());
+    let are_codes = (DECLINABLE.contains(&f) || is_update(&history.functions()[id]))
+        && notation.has_statuses()
+        && are_flags(all.clone());
     let are_exit_codes = f == "cas"
         && notation.status_of("0") == Some("ok")
         && (notation.status_of("1").is_some() || all.clone().all(|op| *op.output != Value::Int(1)));
@@ -224,8 +226,9 @@ fn of_function(
         let elements =
             known.ops(history, "enqueue").chain(known.ops(history, "append")).map(|op| (op.key, op.input));
         let written: FxHashSet<_> = written.into_iter().chain(elements).collect();
-        let may_be_values =
-            matches!(f, "read" | "dequeue" | TAKE) || is_swap(all[0].f) || are_values(&all, &written);
+        let may_be_values = matches!(f, "read" | "dequeue" | TAKE)
+            || is_swap(all[0].f)
+            || !is_update(all[0].f) && are_values(&all, &written);
         let is_value = |op: &Op<'_>| written.contains(&(op.key, op.output)) || *op.output == notation.initial;
         // A sum or a length passes through the numbers of codes.
         let numbers: FxHashSet<i64> = all.iter().filter_map(|op| op.output.as_int()).collect();

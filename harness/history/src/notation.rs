@@ -24,6 +24,8 @@ pub struct Notation {
     pub(crate) initial: Value,
     /// Whether cells of tables such as `1.10` are texts.
     pub(crate) keeps_spelling: bool,
+    /// The functions whose answers mean nothing.
+    pub(crate) unanswering: Vec<String>,
 }
 
 /// That of a history for which the user has said nothing.
@@ -33,6 +35,7 @@ pub(crate) static USUAL: Notation = Notation {
     absent: None,
     initial: Value::Nil,
     keeps_spelling: false,
+    unanswering: Vec::new(),
 };
 
 impl Notation {
@@ -67,6 +70,12 @@ impl Notation {
     #[must_use]
     pub fn with_initial(self, initial: Value) -> Notation {
         Notation { initial, ..self }
+    }
+
+    /// The same, but deletes among these functions only say that they were done.
+    #[must_use]
+    pub fn without_answers_of(self, functions: Vec<String>) -> Notation {
+        Notation { unanswering: functions, ..self }
     }
 
     /// The same without these fields, if they would say whether there was a row or an error.

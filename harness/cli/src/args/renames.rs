@@ -112,21 +112,16 @@ impl Renames {
         let ignored_fields = Vec::from_iter(
             given.try_get_many::<String>(IGNORE_FIELD).ok().flatten().into_iter().flatten().cloned(),
         );
-        let notation = notation.ignoring(ignored_fields.iter());
+        let ignored: Vec<String> =
+            given.try_get_many(IGNORE_ANSWERS).ok().flatten().into_iter().flatten().cloned().collect();
+        let notation = notation.ignoring(ignored_fields.iter()).without_answers_of(ignored.clone());
         let meanings =
             given.try_get_many::<Meaning>(ANSWERS).ok().flatten().into_iter().flatten().copied().collect();
         Ok(Renames {
             functions: functions?,
             notation: notation.with_initial(initial.unwrap_or_default()),
             meanings,
-            ignored: given
-                .try_get_many(IGNORE_ANSWERS)
-                .ok()
-                .flatten()
-                .into_iter()
-                .flatten()
-                .cloned()
-                .collect(),
+            ignored,
             ignored_fields,
             is_literal: given.try_get_one(LITERAL).ok().flatten() == Some(&true),
         })

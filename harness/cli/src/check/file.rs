@@ -16,7 +16,7 @@ use super::command::{self, initial};
 use super::limits::{Limits, PROCESS_LIMIT};
 use super::rereading::Rereading;
 use super::source::Source;
-use super::{etcd, folder, hints, read};
+use super::{etcd, folder, hints, numbers, read};
 use crate::args::{CheckArgs, Renames};
 use crate::timer::Timer;
 
@@ -174,8 +174,7 @@ fn judge(
         return Err(Problem::Refused(error));
     }
     if let Held::General(history) = &history
-        && let Some(error) =
-            read::with_unordered_numbers(history, by.is_some_and(|by| by.model() == "priority-queue"))
+        && let Some(error) = numbers::unordered(history, by.is_some_and(|by| by.model() == "priority-queue"))
     {
         return Err(Problem::Refused(error));
     }

@@ -19,6 +19,7 @@ mod hints;
 mod infer;
 mod limits;
 mod model_map;
+mod numbers;
 mod option_hints;
 mod read;
 #[cfg(test)]

@@ -2,9 +2,8 @@
 
 use squall_history::import::{FIELDS, Held, ImportError, Options, Reader, Recognized, UnknownField};
 use squall_history::internal::{SKIPPED_MAX, clues};
-use squall_history::{AccessKind, History, Op, Outcome, Value, plain_name, usual_name};
+use squall_history::{AccessKind, Op, Outcome, Value, plain_name, usual_name};
 
-use super::doubts::steps;
 use super::limits::Limits;
 use super::source::Source;
 use crate::args::Renames;
@@ -51,38 +50,6 @@ pub(super) fn with_too_many_fields(history: &Held) -> Option<String> {
     let name = clues(history).skipped.get(SKIPPED_MAX)?;
     Some(format!(
         "over {SKIPPED_MAX} fields are skipped, such as `{name}`, and any of them may hold an outcome; leave out those that say nothing of the operations"
-    ))
-}
-
-/// The error for priorities or keys of ranges that are too long for numbers. As texts they would have another order.
-pub(super) fn with_unordered_numbers(history: &History, has_priorities: bool) -> Option<String> {
-    fn long_number(value: &Value) -> Option<&str> {
-        let is_long = |text: &&str| text.len() > 16 && text.parse::<f64>().is_ok();
-        let mut parts = value
-            .as_list()
-            .unwrap_or_default()
-            .iter()
-            .chain(value.as_map().unwrap_or_default().iter().map(|it| &it.1));
-        value
-            .as_str()
-            .filter(|_| value.as_float().is_none())
-            .filter(is_long)
-            .or_else(|| parts.find_map(long_number))
-    }
-    clues(history).has_inexact.then_some(())?;
-    let is_ranged =
-        |f: &str| f == "rp" || matches!(usual_name(&plain_name(f)), Some("scan" | "delete-range"));
-    let steps = || history.ops().flat_map(|op| steps(&op));
-    let number = if has_priorities {
-        history
-            .ops()
-            .find_map(|op| long_number(op.input.as_list().and_then(<[_]>::first).unwrap_or(op.input)))
-    } else {
-        steps().find(|step| is_ranged(step.0)).and_then(|_| steps().find_map(|step| long_number(step.1)))
-    }?;
-    Some(format!(
-        "{number} is neither a signed 64-bit integer nor a float, so squall cannot order it; record all such keys or priorities as texts of \
-         one length, with leading zeros"
     ))
 }
 

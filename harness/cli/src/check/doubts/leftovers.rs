@@ -43,7 +43,11 @@ pub(super) fn rows(history: &History) -> Option<Doubt> {
             .input
             .as_pair()
             .is_some_and(|(old, _)| old.is_nil() == (op.output.as_str() == Some("mismatch"))),
-        "delete" => op.output.as_map().is_some(),
+        "delete" => op.output.as_map().and_then(<[_]>::first).is_some_and(|(_, old)| {
+            let mut concurrent =
+                history.ops().skip(op.index as usize).take_while(|it| it.invoked < op.completed);
+            !concurrent.any(|it| it.f == "write" && (it.key, it.input) == (op.key, old))
+        }),
         _ => false,
     };
     let first_changes = history

@@ -22,7 +22,11 @@ fn deletes_blindly(op: &Op<'_>) -> bool {
 fn misses(op: &Op<'_>) -> bool {
     let is_miss = |(f, _, answer): &(&str, &Value, &Value)| match *f {
         "r" | "read" => answer.is_nil(),
-        f => f == "delete" && answer.as_bool() == Some(false),
+        f => {
+            let said = answer.as_map().and_then(<[_]>::first).map(|(_, part)| part);
+            f == "delete"
+                && (said.unwrap_or(answer).as_bool() == Some(false) || said.is_some_and(Value::is_nil))
+        }
     };
     steps(op).iter().any(is_miss)
 }

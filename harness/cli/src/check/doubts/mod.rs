@@ -107,6 +107,7 @@ pub(super) fn settle(
         (true, &arguments::values_of_two_types),
         (true, &reads::expected_versions),
         (true, &reads::expected_defaults),
+        (!origins.has(|f| f == "getdel"), &|history| refusals::unasked_deletes(history, is_valid)),
         (true, &|history| refusals::inverted(history, is_valid)),
         (true, &|history| arguments::assigned_processes(history, by)),
         (!origins.has(|f| f == "getdel"), &|history| refusals::constant(history, "delete")),
@@ -364,7 +365,7 @@ fn silent_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
         other: rewritten(history, read),
         advice: format!(
             "operation #{}, `{}`, answers nothing where others answer, and the history is valid only if it may have found a row. Pass --status \
-             null=not-found if no answer means no row, or else --ignore-answers delete",
+             null=not-found if no answer means no row, or else --status null=ok",
             first.index,
             origins.name(&first)
         ),

@@ -165,6 +165,21 @@ pub(super) fn unchanged_rows(history: &History) -> Option<Doubt> {
     Some(Doubt { other: super::reads::without(history, idle()), advice })
 }
 
+/// A delete answers the removed value only if it is asked to, as with etcd's `prev_kv`. Otherwise its null says nothing.
+pub(super) fn unasked_deletes(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+    let deletes = || history.ops().filter(|op| op.f == "delete" && op.outcome == Outcome::Ok);
+    history.function("delete")?;
+    deletes().find(|op| matches!(op.output.as_map(), Some([(name, _)]) if name.as_str() == Some("value")))?;
+    let blank =
+        Vec::from_iter(deletes().filter(|op| op.output.as_bool() == Some(false)).map(|op| op.index as usize));
+    let advice = format!(
+        "the history is valid only if deletes that answer no value, such as #{}, remove a row all the same. If they have not asked for it, \
+         pass --status null=ok; if they have, --literal",
+        blank.get(ANSWERS_MIN - 1)?
+    );
+    Some(Doubt { other: answered(history, &blank, &true.into()), advice }).filter(|it| is_valid(&it.other))
+}
+
 /// An answer that never varies may be none: `--status null=not-found` also reaches deletes that are silent, and SQL's `execute` returns nothing.
 pub(super) fn constant(history: &History, f: &str) -> Option<Doubt> {
     let (said, advice) = match f {

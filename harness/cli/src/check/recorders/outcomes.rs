@@ -274,3 +274,17 @@ fn an_update_that_changes_nothing_may_count_no_row() {
     assert!(super::valid(&table(0), "").unwrap_err().contains("matched rows"));
     assert_eq!(super::valid(&table(9), ""), Ok(super::Valid::No));
 }
+
+#[test]
+fn only_some_deletes_may_ask_for_the_removed_value() {
+    let round = |at: i64| {
+        let old = if at % 2 == 0 { format!("v{at}") } else { String::new() };
+        format!("put,a,v{at},,{at}0,{at}1\ndel,a,,{old},{at}2,{at}3\nget,a,,,{at}4,{at}5\n")
+    };
+    let table = format!("f,key,input,output,start,end\n{}", String::from_iter((1..=24).map(round)));
+    assert!(super::valid(&table, "").unwrap_err().contains("null=ok"));
+    assert_eq!(super::valid(&table, "--status null=ok"), Ok(super::Valid::Yes));
+    let stale = table.replace(",,v24,", ",,v22,");
+    assert_eq!(super::valid(&stale, "--status null=ok"), Ok(super::Valid::No));
+    assert_eq!(super::valid(&stale, "--ignore-answers del"), Ok(super::Valid::Yes));
+}

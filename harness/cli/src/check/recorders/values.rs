@@ -313,7 +313,9 @@ fn repeatable_read_may_allow_a_missing_row_to_appear() {
         valid(&lines(records), &format!("--model ordered-map --consistency {flags}"))
     };
     let point = |key| json!(["r", key, null]);
-    assert!(judged(point, "repeatable-read").unwrap_err().contains("phantoms"));
+    for read in [point, |key| json!(["delete", key, {"value": null}])] {
+        assert!(judged(read, "repeatable-read").unwrap_err().contains("phantoms"));
+    }
     assert_eq!(
         [judged(point, "repeatable-read --literal"), judged(point, "serializable")],
         [Ok(Valid::No), Ok(Valid::No)]
@@ -325,4 +327,19 @@ fn repeatable_read_may_allow_a_missing_row_to_appear() {
 fn an_empty_cell_may_be_the_value_of_an_empty_key() {
     let table = "f,key,input,output,start,end\nput,a,1,,0,1\nput,,,,2,3\ndel,,,true,4,5\ndel,,,false,6,7\n";
     assert!(valid(table, "").unwrap_err().contains("writes null"));
+}
+
+#[test]
+fn predicates_do_not_order_numbers_that_are_texts() {
+    let judged = |value: &str, bound: &str| {
+        let steps = format!(r#"[["w",1,{value}],["rp",["<",{bound}],[[1,{value}]]]]"#);
+        valid(&format!(r#"{{"f":"txn","value":{steps},"start":0,"end":1}}"#), "--literal")
+    };
+    for (value, bound) in
+        [("46.33333333333333333333333333", "50"), (r#""44.19""#, "50"), (r#""9""#, r#""50""#)]
+    {
+        assert!(judged(value, bound).unwrap_err().contains("by its characters"), "{value}");
+    }
+    assert_eq!([judged("44.19", "50"), judged(r#""09""#, r#""50""#)], [Ok(Valid::Yes), Ok(Valid::Yes)]);
+    assert_eq!(judged("54.19", "50"), Ok(Valid::No));
 }

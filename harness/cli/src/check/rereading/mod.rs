@@ -247,7 +247,7 @@ pub(crate) fn lost_in_export(
         .map(|it| it.advice)
         .or_else(|| times::blurred(history, Duration::ZERO))
         .or_else(|| times::is_concatenated(history, renames).then(|| times::CONCATENATED.to_owned()))
-        .or_else(|| super::read::with_unordered_numbers(history, history.functions().iter().any(is_enqueue)))
+        .or_else(|| super::numbers::unordered(history, history.functions().iter().any(is_enqueue)))
         .or_else(|| super::doubts::bare_rejection(history))?;
     Some(format!(
         "an export could have another verdict than this file: {advice}. --literal exports it as it is read"

@@ -27,7 +27,7 @@ pub(super) fn others<'a>(history: &History, case: Case<'_>, renames: &'a Renames
                 doubts: SUCCESS,
                 histories: at_most_one(move |read| read(&renames.with_notation(notation.clone()), 0)),
                 advice: "some deletes answer and others do not. Pass --status null=not-found if no answer means no row, or else \
-                         --ignore-answers delete"
+                         --status null=ok"
                     .to_owned(),
             }));
         }

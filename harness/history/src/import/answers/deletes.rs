@@ -7,7 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
-use crate::names::meant;
+use crate::names::{is_take, meant};
 use crate::notation::{FOUND, NOT_FOUND, Notation};
 use crate::reply::{is_unset, own_flag, perhaps_removed, removed, was_found};
 use crate::{History, Op, Outcome, Value, plain_name};
@@ -24,6 +24,8 @@ const ADVICE: &str = "say what an answer means with --status ANSWER=ok (success,
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Said {
     Nothing,
+    /// The user has said that no answer is a success, whatever the delete has found.
+    Done,
     Yes,
     No,
     /// A flag of a structure, which may only be its default.
@@ -139,6 +141,23 @@ pub(super) fn settle(
     let unjudged = (silent > 0)
         .then(|| format!("{silent} deletes have no answer, so they may or may not have found a row"));
     Ok(warning.map(str::to_owned).into_iter().chain(unjudged).collect())
+}
+
+/// Drops the answers of the deletes, and deletes of ranges, for which the user has said that they mean nothing.
+pub(super) fn drop_ignored(history: &mut History, notation: &Notation) {
+    // The name in a model stands for all its spellings.
+    let is_ignored = |f: &str| {
+        let usual = meant(f).filter(|it| it.starts_with("delete") && !is_take(f));
+        usual.is_some_and(|usual| {
+            notation.unanswering.iter().any(|it| it == usual || plain_name(it) == plain_name(f))
+        })
+    };
+    let ignored = history.ops_of(|f| is_ignored(&history.functions()[usize::from(f)]));
+    let is_answer =
+        |op: &Op<'_>| op.outcome == Outcome::Ok && op.output != op.input && !notation.names(op.output);
+    for index in Vec::from_iter(ignored.filter(is_answer).map(|op| op.index as usize)) {
+        history.set_output(index, Value::Nil);
+    }
 }
 
 /// `{"ok": true}` only says that a delete was done, unless the other answers are empty: then a false flag may have been left out.
@@ -428,6 +447,7 @@ impl<'a> Reading<'a> {
         };
         match (self.notation.status_of(&answer.as_map_key()), count_in(answer)) {
             (Some("ok"), _) if *answer == was_found(false) => return Said::Nothing,
+            (Some("ok"), _) if answer.is_nil() => return Said::Done,
             (Some("ok"), _) => return Said::Yes,
             (Some(FOUND), count) if *count != Value::Int(1) => return Said::Yes,
             (_, Value::Bool(yes)) if !self.written.contains(&(key, answer)) => {
@@ -470,7 +490,7 @@ impl<'a> Reading<'a> {
                 .silence
                 .map_or(Value::Nil, |found| if found { was_found(true) } else { Value::Bool(false) }),
             Said::Yes if self.tells_rows => was_found(true),
-            Said::Yes => Value::Bool(true),
+            Said::Yes | Said::Done => Value::Bool(true),
             Said::No | Said::Unfound => Value::Bool(false),
             // The key was its argument, and one field stood for the answer too.
             Said::Clear

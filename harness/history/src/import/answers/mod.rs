@@ -45,6 +45,7 @@ pub(super) fn settle(
         deletes::of_bare_successes(history);
     }
     name_steps(history);
+    deletes::drop_ignored(history, notation);
     counts::settle(history, notation);
     cas::of_conditional_puts(history)?;
     if may_have_maps {

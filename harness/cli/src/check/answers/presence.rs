@@ -12,6 +12,7 @@ use super::{Meaning, ask};
 use crate::check::checker::By;
 use crate::check::choice::Case;
 use crate::check::command::initial;
+use crate::check::doubts::HABIT_MIN;
 
 /// What a write answers about its row.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -209,7 +210,12 @@ pub(super) fn guess(
         [new, replaced] if fits(new)? || fits(replaced)? => {
             Ok(Some(format!("the answers of `{}` are read as whether there was a row", origins.name(&first))))
         }
-        _ if may_fail && history.ops().any(|op| op.f != "write") && fits(Meaning::Changed)? => {
+        // In a recording, wrong flags would often fit that too.
+        _ if may_fail
+            && history.len() < HABIT_MIN
+            && history.ops().any(|op| op.f != "write")
+            && fits(Meaning::Changed)? =>
+        {
             Ok(Some(format!(
                 "the answer {} of `{}` is read as no change; if it says whether there was a row, pass --answers new or --answers replaced",
                 first.output,

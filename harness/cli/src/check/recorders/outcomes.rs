@@ -288,3 +288,16 @@ fn only_some_deletes_may_ask_for_the_removed_value() {
     assert_eq!(super::valid(&stale, "--status null=ok"), Ok(super::Valid::No));
     assert_eq!(super::valid(&stale, "--ignore-answers del"), Ok(super::Valid::Yes));
 }
+
+#[test]
+fn a_wrong_flag_of_a_write_does_not_pass_as_one_of_a_change() {
+    let round = |at: i64| {
+        format!(
+            "put,k{at},true,1,{at}0,{at}1\nput,k{at},true,{},{at}2,{at}3\nget,k{at},,true,{at}4,{at}5\n",
+            i64::from(at == 9)
+        )
+    };
+    let table = format!("f,key,input,output,start,end\n{}", String::from_iter((1..=12).map(round)));
+    assert!(super::valid(&table, "").unwrap_err().contains("--answers new"));
+    assert_eq!(super::valid(&table, "--answers new"), Ok(super::Valid::No));
+}

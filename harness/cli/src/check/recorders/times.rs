@@ -212,3 +212,12 @@ fn a_sound_lock_is_valid_although_clocks_differ() {
         assert_eq!(verdicts[0], Ok(Valid::Yes));
     }
 }
+
+#[test]
+fn an_unanswered_write_follows_the_one_before_it_within_a_tick() {
+    let table = |[first, second]: [i64; 2]| {
+        format!("process,f,value,start,end\n0,put,1,4,5\n0,put,2,5,\n1,get,{first},4,5\n2,get,{second},8,9\n")
+    };
+    assert_eq!(super::valid(&table([1, 2]), "--model register"), Ok(Valid::Yes));
+    assert_eq!(super::valid(&table([2, 1]), "--model register"), Ok(Valid::Unknown));
+}

@@ -70,11 +70,13 @@ impl Ties<'_> {
     /// Says so if a valid history may need a process to reorder its own operations.
     pub fn hidden_violation(&self) -> Option<String> {
         let (mut ends, mut tied, mut crowded) = (HashMap::new(), BTreeSet::new(), 0);
-        for op in self.history.ops().filter(|op| op.outcome != Outcome::Info) {
-            if ends.insert(op.process, op.end) >= Some(op.start) {
+        for op in self.history.ops() {
+            if ends.get(&op.process) >= Some(&op.start) {
                 tied.insert(op.process);
                 crowded += usize::from(op.start == op.end);
             }
+            // An unanswered operation follows those before it, but may take effect after later ones.
+            ends.extend((op.outcome != Outcome::Info).then_some((op.process, op.end)));
         }
         tied.first()?;
         let (what, advice) = match self.case.args.clock_error.is_zero() {

@@ -2,7 +2,7 @@
 
 pub use crate::bench::cliffs::{Family, families};
 pub use crate::linear::{REENTRANT, hardest_advice};
-pub use crate::txn::rows::{check_counts, has_order_of_processes};
+pub use crate::txn::rows::check_counts;
 pub use crate::txn::verify::ROW_KINDS;
 
 use squall_history::History;

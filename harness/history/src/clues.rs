@@ -47,6 +47,8 @@ pub struct Clues {
     pub has_bare_errors: bool,
     /// A cell of a table that equals one in another spelling: `1.10`, `1e1`, or a text with spaces around it.
     pub respelled: Option<String>,
+    /// A key in a table that is JSON and could be spelled otherwise, such as `"a"` or `[1, 2]`.
+    pub spelled_key: Option<String>,
     /// Updates count no row although others write their value too, so they may have matched a row without changing it.
     pub has_idle_updates: bool,
     /// A number has too many digits, and is kept as a text.

@@ -24,6 +24,8 @@ pub struct Notation {
     pub(crate) initial: Value,
     /// Whether cells of tables such as `1.10` are texts.
     pub(crate) keeps_spelling: bool,
+    /// Whether all keys of tables are texts.
+    pub(crate) keeps_keys: bool,
     /// The functions whose answers mean nothing.
     pub(crate) unanswering: Vec<String>,
 }
@@ -35,6 +37,7 @@ pub(crate) static USUAL: Notation = Notation {
     absent: None,
     initial: Value::Nil,
     keeps_spelling: false,
+    keeps_keys: false,
     unanswering: Vec::new(),
 };
 
@@ -102,6 +105,12 @@ impl Notation {
     #[must_use]
     pub fn keeping_spelling(&self) -> Notation {
         Notation { keeps_spelling: true, ..self.clone() }
+    }
+
+    /// The same, but every key of a table is a text as it stands.
+    #[must_use]
+    pub fn keeping_keys(&self) -> Notation {
+        Notation { keeps_keys: true, ..self.clone() }
     }
 
     /// The same, but it infers no value for a missing row, so that an export has the verdicts of its source.

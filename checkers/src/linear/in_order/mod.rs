@@ -17,6 +17,7 @@ use super::spec::{Interned, NONE, Spec};
 use super::split::objects;
 use crate::models::{Collection, Effect, Model, Rule};
 use crate::txn::findings::Finding;
+use crate::txn::rows::has_order_of_processes;
 use crate::{Budget, Valid, Verdict};
 use elements::{Elements, are_unique};
 
@@ -28,7 +29,15 @@ const ORDERED_WORK_MAX: (u64, u64) = (200_000, 30);
 const NEAR: usize = 128;
 
 pub(super) fn judge<M: Model>(by: Judge<'_>, model: &M) -> Verdict {
-    within(by, (model, model), Rule::Any, WORK_MAX)
+    as_rows(by).map_or_else(|| within(by, (model, model), Rule::Any, WORK_MAX), |it| verdict(Some(it)))
+}
+
+/// The answer of the search for rows, which is quicker for registers than the general one.
+fn as_rows(by: Judge<'_>) -> Option<bool> {
+    let is_of_rows =
+        by.registers && by.initial.as_map().is_none() || by.is_built_in && by.name == "multi-register";
+    (is_of_rows && by.keyed && !by.nil_reads_unknown)
+        .then(|| has_order_of_processes(by.history, by.initial, by.budget))?
 }
 
 /// Whether the order of two additions was right shows only when their elements leave, which is too late for the search of a long history.
@@ -61,7 +70,11 @@ fn within<M: Model>(
     let (mut states, limit) =
         (Interned::new(model, &problem.classes), base + each * problem.calls.len() as u64);
     let elements = Elements::of(by.history, &problem.calls, rule);
-    match Search::new(by, &problem.calls, states.spec(), elements).run(&observes, limit, by.budget) {
+    verdict(Search::new(by, &problem.calls, states.spec(), elements).run(&observes, limit, by.budget))
+}
+
+fn verdict(has_order: Option<bool>) -> Verdict {
+    match has_order {
         Some(true) => Verdict::valid(NAME),
         Some(false) => {
             let text = "No legal order follows both real time and the order of each process.".to_owned();

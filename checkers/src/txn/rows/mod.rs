@@ -31,4 +31,4 @@ pub(crate) use rules::{Rules, Shape};
 pub(crate) use search::{Moment, Outcome, Patience, search};
 pub(crate) use steps::{Entry, Step, has_rows, is_of_rows};
 pub(crate) use table::{Initial, Table};
-pub use tied::has_order_of_processes;
+pub(crate) use tied::has_order_of_processes;

@@ -12,7 +12,7 @@ use crate::txn::strongest::Reading;
 
 /// Whether reads, writes and transactions have a legal order that follows real time and each process. `None` if the history has other
 /// operations, or if the answer takes long.
-pub fn has_order_of_processes(history: &History, initial: &Value, budget: &Budget) -> Option<bool> {
+pub(crate) fn has_order_of_processes(history: &History, initial: &Value, budget: &Budget) -> Option<bool> {
     let rows =
         Rows::new(history, &Reading { initial: initial.clone(), realtime: true }, "linearizable").ok()?;
     match search(rows.sound_table()?, Rules::new(Shape::Serial, true, true), Patience::Brief, budget) {

@@ -112,13 +112,17 @@ impl Renames {
         let ignored_fields = Vec::from_iter(
             given.try_get_many::<String>(IGNORE_FIELD).ok().flatten().into_iter().flatten().cloned(),
         );
-        let ignored: Vec<String> =
-            given.try_get_many(IGNORE_ANSWERS).ok().flatten().into_iter().flatten().cloned().collect();
+        let functions = functions?;
+        // A function has only its new name when its answers are judged.
+        let renamed = |f: &String| functions.iter().find(|it| it.0 == *f).map_or(f, |it| &it.1).clone();
+        let ignored = Vec::from_iter(
+            given.try_get_many(IGNORE_ANSWERS).ok().flatten().into_iter().flatten().map(renamed),
+        );
         let notation = notation.ignoring(ignored_fields.iter()).without_answers_of(ignored.clone());
         let meanings =
             given.try_get_many::<Meaning>(ANSWERS).ok().flatten().into_iter().flatten().copied().collect();
         Ok(Renames {
-            functions: functions?,
+            functions,
             notation: notation.with_initial(initial.unwrap_or_default()),
             meanings,
             ignored,

@@ -102,7 +102,13 @@ impl Case<'_> {
         };
         hints::several_keys(&history).or_else(|| hints::rows_without_values(&history)).map_or(Ok(()), Err)?;
         let origins = Origins::new(&history);
-        if let Some(f) = self.ignored.iter().find(|it| !origins.has(|f| is_same_function(it, f))) {
+        let is_step = |name: &str| {
+            name.starts_with("del")
+                && history.ops().flat_map(|op| doubts::steps(&op)).any(|step| is_same_function(name, step.0))
+        };
+        if let Some(f) =
+            self.ignored.iter().find(|it| !origins.has(|f| is_same_function(it, f)) && !is_step(it))
+        {
             return Err(format!(
                 "--ignore-answers {f}: the history has no such function; use the name that a hint gives"
             ));

@@ -104,7 +104,7 @@ pub(super) fn unit_warning(unit: u64) -> Option<String> {
         1_000_000 => "milliseconds",
         _ => return None,
     };
-    Some(format!("times have fractions and no unit: they are read as {name}"))
+    Some(format!("times have fractions: those without a unit are read as {name}"))
 }
 
 /// The next object; `None` for what stands between objects: the brackets and commas of a list.

@@ -7,19 +7,20 @@ use squall_history::{History, Op, Outcome, Value};
 
 use super::ranges::{Bounds, CLOSED, with_bounds};
 use super::reads::without;
-use super::{Doubt, SYSTEMATIC, with_upper_bounds};
+use super::{Doubt, HABIT_MIN, SYSTEMATIC, with_upper_bounds};
 use crate::check::answers::Origins;
 
 /// Whether a scan has answered, alone or in a transaction.
 pub(in crate::check) fn has_scans(history: &History) -> bool {
-    scans(history).next().is_some()
+    scans(history).any(|it| !it.is_predicate)
 }
 
-/// A scan that has answered, alone or in a transaction.
+/// A scan or a read of a predicate that has answered, alone or in a transaction.
 pub(super) struct Scan<'a> {
     pub(super) op: Op<'a>,
     range: &'a Value,
     rows: &'a Value,
+    is_predicate: bool,
 }
 
 impl<'a> Scan<'a> {
@@ -28,18 +29,23 @@ impl<'a> Scan<'a> {
     }
 
     fn part(&self, wanted: &str) -> Option<&'a Value> {
-        self.range.as_map()?.iter().find(|(name, _)| name.as_str() == Some(wanted)).map(|(_, part)| part)
+        let place = ["from", "to"].iter().position(|it| *it == wanted);
+        match (self.range.as_map(), self.range.as_list()) {
+            _ if self.is_predicate => part_of_predicate(self.range, wanted),
+            (Some(parts), _) => {
+                parts.iter().find(|(name, _)| name.as_str() == Some(wanted)).map(|(_, part)| part)
+            }
+            (_, list) => list?.get(place?),
+        }
     }
 
     /// Its lower and upper bound, where these are texts.
     fn bounds(&self) -> [Option<&'a Value>; 2] {
-        [("from", 0), ("to", 1)].map(|(name, at)| {
-            self.part(name).or_else(|| self.range.as_list()?.get(at)).filter(|it| it.as_str().is_some())
-        })
+        ["from", "to"].map(|name| self.part(name).filter(|it| it.as_str().is_some()))
     }
 
     fn has_its_upper_bound(&self) -> bool {
-        let bound = self.part("to").or_else(|| self.range.as_list()?.get(1)).unwrap_or(self.range);
+        let bound = self.part("to").unwrap_or(self.range);
         self.keys().any(|key| key == bound)
     }
 
@@ -66,8 +72,24 @@ impl<'a> Scan<'a> {
     fn is_out_of_order(&self) -> bool {
         let is_reverse = self.part("reverse") == Some(&Value::Bool(true));
         self.rows.as_list().is_some()
+            && !self.is_predicate
             && !self.keys().is_sorted_by(|a, b| if is_reverse { a >= b } else { a <= b })
     }
+}
+
+/// A bound or the prefix of the keys that a predicate selects.
+fn part_of_predicate<'a>(predicate: &'a Value, wanted: &str) -> Option<&'a Value> {
+    let (name, rest) = predicate.as_list()?.split_first()?;
+    match (name.as_str()?, wanted) {
+        ("and", _) => rest.iter().find_map(|it| part_of_predicate(it, wanted)),
+        ("range", "from") | ("prefix", "prefix") => rest.first(),
+        ("range", "to") => rest.get(1),
+        _ => None,
+    }
+}
+
+fn is_ranged(step: &str) -> bool {
+    matches!(step, "scan" | "delete-range" | "rp")
 }
 
 /// The keys of rows, which are a list or a map.
@@ -108,11 +130,10 @@ pub(in crate::check) fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a V
 pub(super) fn scans(history: &History) -> impl Iterator<Item = Scan<'_>> {
     let answered = history.ops().filter(|op| op.outcome == Outcome::Ok && matches!(op.f, "scan" | "txn"));
     answered.flat_map(|op| {
-        steps(&op).into_iter().filter(|step| step.0 == "scan").map(move |(_, range, rows)| Scan {
-            op,
-            range,
-            rows,
-        })
+        steps(&op)
+            .into_iter()
+            .filter(|step| matches!(step.0, "scan" | "rp"))
+            .map(move |(f, range, rows)| Scan { op, range, rows, is_predicate: f == "rp" })
     })
 }
 
@@ -156,11 +177,7 @@ pub(super) fn other_bounds(history: &History, fits: impl Fn(&History) -> bool) -
             Bounds { applies: |f, _| f == "scan", renamed: &[OPEN, CLOSED] },
         ),
     ];
-    history
-        .ops()
-        .flat_map(|op| steps(&op))
-        .filter(|step| matches!(step.0, "scan" | "delete-range"))
-        .nth(RANGES_MIN - 1)?;
+    history.ops().flat_map(|op| steps(&op)).filter(|step| is_ranged(step.0)).nth(RANGES_MIN - 1)?;
     let (what, other) = ALL
         .into_iter()
         .find_map(|(what, bounds)| Some((what, with_bounds(history, bounds).filter(&fits)?)))?;
@@ -219,7 +236,7 @@ pub(super) fn other_order(history: &History) -> Option<Doubt> {
     })
 }
 
-/// The collations of SQL compare keys without case, which shows in bounds and limits too.
+/// The collations of SQL compare keys without case, which shows in rows that two keys share, and in bounds and limits.
 pub(super) fn without_case(history: &History) -> Option<Doubt> {
     fn lower(value: &Value) -> Value {
         match value {
@@ -231,13 +248,12 @@ pub(super) fn without_case(history: &History) -> Option<Doubt> {
             other => other.clone(),
         }
     }
-    let ranges =
-        history.ops().flat_map(|op| steps(&op)).filter(|step| matches!(step.0, "scan" | "delete-range"));
-    let mut keys = ranges
-        .skip(SYSTEMATIC - 1)
-        .take(1)
-        .flat_map(|_| history.ops().flat_map(|op| steps(&op)).map(|step| step.1));
-    let example = keys.find(|key| key.as_str().is_some() && lower(key) != **key)?;
+    let all = || history.ops().flat_map(|op| steps(&op));
+    let keys = HashSet::<&Value>::from_iter(all().map(|step| step.1).filter(|key| key.as_str().is_some()));
+    let are_shared = history.len() >= HABIT_MIN
+        && HashSet::<_>::from_iter(keys.iter().copied().map(lower)).len() < keys.len();
+    let may_matter = are_shared || all().filter(|step| is_ranged(step.0)).nth(SYSTEMATIC - 1).is_some();
+    let example = keys.into_iter().filter(|key| may_matter && lower(key) != **key).min()?;
     let rewrite = |op: &Op<'_>| {
         let f = ["read", "write", "insert", "cas", "delete", "scan", "delete-range", "txn"]
             .into_iter()
@@ -265,6 +281,7 @@ pub(super) fn patterns(history: &History) -> Option<Doubt> {
         op,
         range: op.input,
         rows: op.output,
+        is_predicate: false,
     });
     let keys =
         history.function("delete-range").map(|_| HashSet::<_>::from_iter(history.keys())).unwrap_or_default();

@@ -328,7 +328,7 @@ fn every_function_has_its_own_answer_for_a_missing_row() {
 
 #[test]
 fn a_structure_is_no_success_and_null_is_no_answer_by_itself() {
-    for answer in [json!([false, 1]), json!([]), json!({"[applied]": false}), json!({"changes": 0})] {
+    for answer in [json!([false, 1]), json!([]), json!({"[applied]": false}), json!({"modified": 0})] {
         let ops = json!([["put", "a", 1, null], ["cas", "a", [2, 3], answer]]);
         expect(&ops, "", Err("=mismatch"));
         expect(&ops, &format!("--status {answer}=mismatch"), YES);

@@ -61,6 +61,11 @@ pub(super) fn without_effects(history: &History) -> History {
     failed(history, &Vec::from_iter(0..history.len()))
 }
 
+/// Whether two readings have one verdict, and for `strongest` the same models.
+pub(super) fn agree(one: &Verdict, other: &Verdict) -> bool {
+    one.valid == other.valid && one.details.get("strongest") == other.details.get("strongest")
+}
+
 type Finder<'a> = &'a dyn Fn(&History) -> Option<Doubt>;
 
 /// How long doubts may take if the check has used up the time limit.
@@ -107,11 +112,11 @@ pub(super) fn settle(
         (true, &arguments::values_of_two_types),
         (true, &reads::expected_versions),
         (true, &reads::expected_defaults),
-        (!origins.has(|f| f == "getdel"), &|history| refusals::unasked_deletes(history, is_valid)),
+        (true, &|history| refusals::unasked_deletes(history, origins, is_valid)),
         (true, &|history| refusals::inverted(history, is_valid)),
         (true, &|history| arguments::assigned_processes(history, by)),
-        (!origins.has(|f| f == "getdel"), &|history| refusals::constant(history, "delete")),
-        (true, &|history| refusals::constant(history, "cas")),
+        (true, &|history| refusals::constant(history, origins, "delete")),
+        (true, &|history| refusals::constant(history, origins, "cas")),
         (!is_of_jepsen(history), &refusals::unchanged_rows),
         (true, &arguments::answers_of_reads),
         (is_counter, &|history| arguments::sums_as_amounts(history, is_valid)),
@@ -178,10 +183,7 @@ pub(super) fn settle(
         Valid::Yes => &of_success,
         _ => &[],
     };
-    let agrees = |other: Verdict| {
-        other.valid == valid && other.details.get("strongest") == verdict.details.get("strongest")
-    };
-    let differs = |doubt: &Doubt| case.run(by, &doubt.other).is_ok_and(|other| !agrees(other));
+    let differs = |doubt: &Doubt| case.run(by, &doubt.other).is_ok_and(|other| !agree(&other, verdict));
     // A file may have several unclear answers, so each doubt is tried alone and on top of the earlier ones.
     let mut so_far: Option<History> = None;
     for (_, find) in finders.iter().filter(|(applies, _)| *applies) {

@@ -138,6 +138,26 @@ fn reread(bounds: Bounds, f: &str, key: &Value, range: &Value) -> Option<Parts> 
         .then_some(parts)
 }
 
+/// The same for a predicate. It has only one kind of bounds, so the other kind is the next key.
+fn shifted(bounds: Bounds, predicate: &Value) -> Option<Value> {
+    let next = |key: &Value| match key {
+        Value::Int(number) => Some(Value::Int(number.checked_add(1)?)),
+        _ => Some(Value::str(format!("{}\0", key.as_str()?))),
+    };
+    let mut parts = predicate.as_list()?.to_vec();
+    let name = predicate.as_list()?.first()?.as_str()?;
+    for (at, part) in parts.iter_mut().enumerate().skip(1) {
+        let is_renamed = bounds.renamed.iter().any(|it| matches!((at, it.0), (1, "from") | (2, "to")));
+        let new = match name {
+            "and" => shifted(bounds, part),
+            "range" if is_renamed => next(part),
+            _ => None,
+        };
+        *part = new.unwrap_or_else(|| part.clone());
+    }
+    Some(Value::list(parts)).filter(|it| it != predicate)
+}
+
 /// The history in which ranges include their upper bounds, if one has such a bound.
 pub(in crate::check) fn with_upper_bounds(history: &History) -> Option<History> {
     with_bounds(history, Bounds { applies: |_, _| true, renamed: &[CLOSED] })
@@ -148,6 +168,9 @@ pub(super) fn with_bounds(history: &History, bounds: Bounds) -> Option<History> 
         [f, range, rest @ ..] if RANGED.contains(&f.as_str()?) => Some(Value::list(
             [&[f.clone(), Value::map(reread(bounds, f.as_str()?, &Value::Nil, range)?)], rest].concat(),
         )),
+        [f, predicate, rest @ ..] if f.as_str()? == "rp" && (bounds.applies)("scan", false) => {
+            Some(Value::list([&[f.clone(), shifted(bounds, predicate)?], rest].concat()))
+        }
         _ => None,
     };
     let steps = |all: &Value| {

@@ -166,8 +166,16 @@ pub(super) fn unchanged_rows(history: &History) -> Option<Doubt> {
 }
 
 /// A delete answers the removed value only if it is asked to, as with etcd's `prev_kv`. Otherwise its null says nothing.
-pub(super) fn unasked_deletes(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
-    let deletes = || history.ops().filter(|op| op.f == "delete" && op.outcome == Outcome::Ok);
+pub(super) fn unasked_deletes(
+    history: &History,
+    origins: &Origins,
+    is_valid: impl Fn(&History) -> bool,
+) -> Option<Doubt> {
+    let deletes = || {
+        history
+            .ops()
+            .filter(|op| op.f == "delete" && op.outcome == Outcome::Ok && origins.name(op) != "getdel")
+    };
     history.function("delete")?;
     deletes().find(|op| matches!(op.output.as_map(), Some([(name, _)]) if name.as_str() == Some("value")))?;
     let blank =
@@ -181,7 +189,7 @@ pub(super) fn unasked_deletes(history: &History, is_valid: impl Fn(&History) -> 
 }
 
 /// An answer that never varies may be none: `--status null=not-found` also reaches deletes that are silent, and SQL's `execute` returns nothing.
-pub(super) fn constant(history: &History, f: &str) -> Option<Doubt> {
+pub(super) fn constant(history: &History, origins: &Origins, f: &str) -> Option<Doubt> {
     let (said, advice) = match f {
         "delete" => (
             false.into(),
@@ -192,7 +200,9 @@ pub(super) fn constant(history: &History, f: &str) -> Option<Doubt> {
             "every conditional write answers null, which is read as success. If some did not write, record true or false",
         ),
     };
-    let calls = Vec::from_iter(history.ops().filter(|op| op.f == f && op.outcome == Outcome::Ok));
+    let calls = Vec::from_iter(
+        history.ops().filter(|op| op.f == f && op.outcome == Outcome::Ok && origins.name(op) != "getdel"),
+    );
     let indices = || Vec::from_iter(calls.iter().map(|op| op.index as usize));
     (calls.len() >= ANSWERS_MIN && calls.iter().all(|op| *op.output == said)).then(|| Doubt {
         other: if f == "delete" {

@@ -212,6 +212,9 @@ fn command_tags_and_counts_in_texts_are_numbers_of_rows() {
         ("cas", json!("UPDATE 1"), json!("UPDATE 0")),
         ("cas", json!({"rowCount": 1}), json!({"rowCount": 0})),
         ("put-if-present", json!("UPDATE 1"), json!("UPDATE 0")),
+        ("put-if-present", json!({"changes": 1}), json!({"changes": 0})),
+        ("cas", json!({"affectedRows": 1}), json!({"affectedRows": 0})),
+        ("del", json!({"changes": 1}), json!({"changes": 0})),
     ] {
         judges(Map(f), answering(f, yes, no), "");
     }
@@ -300,4 +303,89 @@ fn a_wrong_flag_of_a_write_does_not_pass_as_one_of_a_change() {
     let table = format!("f,key,input,output,start,end\n{}", String::from_iter((1..=12).map(round)));
     assert!(super::valid(&table, "").unwrap_err().contains("--answers new"));
     assert_eq!(super::valid(&table, "--answers new"), Ok(super::Valid::No));
+}
+
+#[test]
+fn a_status_reaches_the_command_tag_of_a_step() {
+    let steps = json!([["w", 1, 5], ["delete", 1, "DELETE 0"], ["r", 1, null]]);
+    let text = json!({"f": "txn", "value": steps, "start": 0, "end": 1}).to_string();
+    assert_eq!(super::valid(&text, "--model ordered-map --status DELETE*=not-found"), Ok(super::Valid::No));
+    assert_eq!(super::valid(&text, "--model ordered-map --status DELETE*=ok"), Ok(super::Valid::Yes));
+}
+
+/// Lets only every other delete answer the value that it has removed, and calls each third of the others a `getdel`.
+fn sometimes_asked(mut records: Vec<Json>) -> Vec<Json> {
+    let mut rows = std::collections::BTreeMap::new();
+    for (at, it) in records.iter_mut().enumerate() {
+        let key = it["key"].to_string();
+        if it["f"] == "del" {
+            let old = rows.remove(&key).unwrap_or_default();
+            it["output"] = if at % 2 == 0 { old } else { Json::Null };
+            it["f"] = json!(if at % 6 == 0 { "getdel" } else { "del" });
+        } else if it["f"] == "put" || it["output"] == true {
+            rows.insert(key, it["input"].get(1).unwrap_or(&it["input"]).clone());
+            it["output"] = if it["f"] == "put" { Json::Null } else { json!("OK") };
+        } else if it["f"] != "get" {
+            it["output"] = Json::Null;
+        }
+    }
+    records
+}
+
+#[test]
+fn a_status_for_silent_deletes_spares_writes_that_decline_with_null() {
+    for f in ["cas", "put-if-present"] {
+        judges(Map(f), |records| super::lines(sometimes_asked(records)), "--status null=ok");
+    }
+}
+
+#[test]
+fn deletes_that_have_not_asked_for_their_value_do_not_convict_beside_getdel() {
+    let text = super::lines(sometimes_asked(Map("del").run(1, false)));
+    assert!(super::valid(&text, "--model ordered-map").unwrap_err().contains("null=ok"));
+}
+
+#[test]
+fn a_skipped_version_may_be_a_condition() {
+    let table = |outcome: &str, version: fn(i64) -> i64| {
+        let row = |at: i64| {
+            let outcome = if at % 4 == 3 { outcome } else { "ok" };
+            format!("set,a,{at},{},{outcome},{},{}\n", version(at), 10 * at, 10 * at + 5)
+        };
+        format!(
+            "f,key,value,version,type,start,end\n{}get,a,40,,ok,500,505\n",
+            String::from_iter((1..=40).map(row))
+        )
+    };
+    for text in [table("fail", |at| at), table("ok", |at| at.min(39))] {
+        assert!(super::valid(&text, "").unwrap_err().contains("may be its condition"));
+        assert_eq!(super::valid(&text, "--ignore-field version"), Ok(super::Valid::Yes));
+    }
+    for text in [table("ok", |at| at), table("fail", |_| 2)] {
+        assert_eq!(super::valid(&text, ""), Ok(super::Valid::Yes));
+    }
+}
+
+#[test]
+fn an_update_may_answer_its_version() {
+    let write = each(|it| match (it["f"] == "put-if-present", it["output"] == true) {
+        (true, true) => it["output"] = it["start"].clone(),
+        (true, false) => (it["output"], it["error"]) = (Json::Null, json!("NoNode")),
+        _ => {}
+    });
+    judges(Map("put-if-present"), write, "--status NoNode=not-found");
+}
+
+#[test]
+fn answers_are_ignored_in_steps_and_under_the_name_in_the_file() {
+    let steps = json!([["w", 1, 5], ["delete", 1, false], ["r", 1, null]]);
+    let in_steps = json!({"f": "txn", "value": steps, "start": 0, "end": 1}).to_string();
+    let renamed = "f,key,input,output,start,end\nput,a,1,,0,1\npurge,a,,false,2,3\nget,a,,,4,5\n";
+    for (text, flags, f) in [(&*in_steps, "", "delete"), (renamed, "--function purge=delete", "purge")] {
+        let judged = |more: &str| super::valid(text, &format!("--model ordered-map {flags} {more}"));
+        assert_eq!(
+            [judged(""), judged(&format!("--ignore-answers {f}"))],
+            [Ok(super::Valid::No), Ok(super::Valid::Yes)]
+        );
+    }
 }

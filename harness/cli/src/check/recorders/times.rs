@@ -221,3 +221,14 @@ fn an_unanswered_write_follows_the_one_before_it_within_a_tick() {
     assert_eq!(super::valid(&table([1, 2]), "--model register"), Ok(Valid::Yes));
     assert_eq!(super::valid(&table([2, 1]), "--model register"), Ok(Valid::Unknown));
 }
+
+#[test]
+fn equal_times_do_not_hide_what_an_error_says() {
+    let table = "process,f,key,value,type,error,start,end\n1,get,0,,ok,,0,1\n".to_owned()
+        + &String::from_iter((1..30).map(|at| {
+            let (start, end) = (10 * at, 10 * at + 4);
+            format!("0,put,{at},5,ok,,{start},{end}\n0,cas,{at},\"[5,6]\",fail,mismatch,{end},{}\n", end + 1)
+        }));
+    assert_eq!(super::valid(&table, "--model cas-register"), Ok(Valid::Unknown));
+    assert_eq!(super::valid(&table, "--model cas-register --status mismatch=fail"), Ok(Valid::Yes));
+}

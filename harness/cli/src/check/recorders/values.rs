@@ -343,3 +343,55 @@ fn predicates_do_not_order_numbers_that_are_texts() {
     assert_eq!([judged("44.19", "50"), judged(r#""09""#, r#""50""#)], [Ok(Valid::Yes), Ok(Valid::Yes)]);
     assert_eq!(judged("54.19", "50"), Ok(Valid::No));
 }
+
+#[test]
+fn keys_of_a_table_that_differ_only_as_json_are_not_merged() {
+    let pairs =
+        [["a", r#""""a""""#], [r#""[1,2]""#, r#""[1, 2]""#], ["0.1", "0.10000000000000001"], ["", "null"]];
+    for [one, other] in pairs {
+        let judged = |second: &str| {
+            let rows = format!("put,{one},1,0,1\nput,{second},2,2,3\nget,{one},1,4,5\n");
+            valid(&format!("f,key,value,start,end\n{rows}"), "--model register")
+        };
+        assert!(judged(other).unwrap_err().contains("spelled differently"), "{other}");
+        assert_eq!(judged(one), Ok(Valid::No), "{one}");
+    }
+}
+
+#[test]
+fn predicates_have_the_conventions_of_scans() {
+    let judged = |predicate: Json, flags: &str| {
+        let txn =
+            |at: i64, step: Json| json!({"f": "txn", "value": [step], "start": 2 * at, "end": 2 * at + 1});
+        let reads = (1..5).map(|at| txn(at, json!(["rp", predicate, [["k1", 7]]])));
+        valid(&lines([txn(0, json!(["w", "k1", 7]))].into_iter().chain(reads).collect()), flags)
+    };
+    for (predicate, advice) in [
+        (json!(["range", "k0", "k1"]), "upper bounds"),
+        (json!(["and", [">", 0], ["range", "k0", "k1"]]), "upper bounds"),
+        (json!(["prefix", "k_"]), "LIKE"),
+    ] {
+        assert!(judged(predicate.clone(), "").unwrap_err().contains(advice), "{predicate}");
+        assert_eq!(judged(predicate, "--literal"), Ok(Valid::No));
+    }
+}
+
+#[test]
+fn keys_may_share_a_row_without_case() {
+    let write = each(|it| {
+        let name = if it["process"] == 0 { "Key" } else { "key" };
+        it["key"] = json!(format!("{name}{}", it["key"]));
+    });
+    let text = write(super::Store::Map("get").run(1, false));
+    assert!(valid(&text, "").unwrap_err().contains("without case"));
+    assert_eq!(valid(&text, "--literal"), Ok(Valid::No));
+}
+
+#[test]
+fn a_removed_document_is_no_count() {
+    let table = |removed: i64| {
+        let call = |f: &str, side: &str, count: i64, at: i64| json!({"f": f, "key": "a", side: {"count": count.to_string()}, "start": at, "end": at + 1});
+        lines(vec![call("put", "input", 7, 0), call("put", "input", 8, 2), call("del", "output", removed, 4)])
+    };
+    assert_eq!([8, 7].map(|it| valid(&table(it), "")), [Ok(Valid::Yes), Ok(Valid::No)]);
+}

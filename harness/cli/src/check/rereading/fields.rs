@@ -62,6 +62,13 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
             advice,
         );
     }
+    if let Some(cell) = &clues.spelled_key {
+        let advice = format!(
+            "a key such as `{cell}` is read as JSON, and so some keys that are spelled differently are one. If keys are texts as they stand, \
+             record JSON lines with strings; if not, spell each key alike"
+        );
+        offer(EITHER, Some(renames.notation.keeping_keys()), has_more_keys, advice);
+    }
     if clues.has_idle_updates {
         let advice = "if an update answers the number of changed rows, as in MySQL, record that of matched rows; if not, pass --literal";
         offer(VIOLATION, renames.notation.with_status("0", "fail"), |_, _| true, advice.to_owned());
@@ -123,7 +130,11 @@ fn reads_as_written(first: &History, other: &History) -> bool {
     }
     let all = written(other);
     let is_read = |op: &Op<'_>| matches!(usual_name(&plain_name(op.f)), Some("read" | "dequeue"));
-    let keys = |history: &History| HashSet::<&Value>::from_iter(history.keys()).len();
-    (all.len() > written(first).len() || keys(other) > keys(first))
+    (all.len() > written(first).len() || has_more_keys(first, other))
         && other.ops().filter(is_read).all(|op| op.output.is_nil() || all.contains(op.output))
+}
+
+fn has_more_keys(first: &History, other: &History) -> bool {
+    let keys = |history: &History| HashSet::<&Value>::from_iter(history.keys()).len();
+    keys(other) > keys(first)
 }

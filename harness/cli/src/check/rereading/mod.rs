@@ -6,6 +6,7 @@ mod outcomes;
 mod skipped;
 mod ties;
 mod times;
+mod versions;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use squall_history::{History, plain_name, usual_name};
 use super::checker::By;
 use super::choice::Case;
 use super::command::initial;
-use super::doubts::HABIT_MIN;
+use super::doubts::{HABIT_MIN, agree};
 use super::functions::REGISTER;
 use crate::args::Renames;
 use ties::Ties;
@@ -57,6 +58,8 @@ pub(super) struct Rereading<'a> {
     case: Case<'a>,
     renames: &'a Renames,
     others: Vec<Other<'a>>,
+    /// The skipped fields that may be conditions of changes.
+    versions: Vec<String>,
     has_ties: bool,
     is_in_columns: bool,
     /// Why the times cannot show a violation.
@@ -73,6 +76,7 @@ impl<'a> Rereading<'a> {
             case,
             renames,
             others: Vec::new(),
+            versions: Vec::new(),
             has_ties: false,
             is_in_columns: false,
             blurred: None,
@@ -87,6 +91,7 @@ impl<'a> Rereading<'a> {
                 let blurred = times::blurred(history, case.args.clock_error);
                 Rereading {
                     others,
+                    versions: versions::fields(history, renames),
                     has_ties: clues(history).has_ties
                         || !case.args.clock_error.is_zero() && !clues(history).has_assigned_processes,
                     blurred,
@@ -132,9 +137,7 @@ impl<'a> Rereading<'a> {
         if valid == Valid::Unknown {
             return Ok(verdict);
         }
-        let judge = |by: Option<&By>, history| {
-            case.judge(by, Held::General(history), &mut Vec::new()).map(|it| it.1.valid)
-        };
+        let judge = |by: Option<&By>, history| case.judge(by, Held::General(history), &mut Vec::new());
         // Columns have no doubts of their own. A value that nobody wrote may stand for a missing one, and times may be equal.
         let is_doubtful =
             |kind: &str| ["thin-air-read", "ThinAirRead"].contains(&kind) || kind.ends_with("-realtime");
@@ -147,6 +150,13 @@ impl<'a> Rereading<'a> {
             judge(chosen, held.general())?;
             return general.settle((chosen, by), verdict, read);
         }
+        let uses_time =
+            !matches!(by, By::Any(..) | By::Transactions(..)) || times::is_of_real_time(by.consistency());
+        let ties = || Ties { history: &read(self.renames, 0)?, case, by }.hidden_violation();
+        let is_timed = uses_time || self.blurred.is_some() && by.consistency().contains("session");
+        let doubt = (valid == Valid::Yes && is_timed)
+            .then(|| self.blurred.clone().or_else(|| self.has_ties.then(ties)?))
+            .flatten();
         // A register cannot judge what a delete has found.
         let rows = (matches!(by, By::Linear(_)) && by.functions() == REGISTER)
             .then(|| By::find(Some("ordered-map"), None, initial(case.args).ok()?).ok())
@@ -162,10 +172,19 @@ impl<'a> Rereading<'a> {
                 }
                 let judged = match judge(if valid == Valid::Yes { chosen } else { Some(by) }, history.clone())
                 {
-                    Err(_) | Ok(Valid::Unknown) if rows.is_some() => judge(rows.as_ref(), history),
+                    Err(_) | Ok((_, Verdict { valid: Valid::Unknown, .. })) if rows.is_some() => {
+                        judge(rows.as_ref(), history.clone())
+                    }
                     judged => judged,
                 };
-                judged != Ok(valid)
+                let is_hidden = |by: &By| {
+                    valid == Valid::Yes
+                        && uses_time
+                        && self.has_ties
+                        && doubt.is_none()
+                        && Ties { history: &history, case, by }.hidden_violation().is_some()
+                };
+                !judged.is_ok_and(|(by, other)| agree(&other, &verdict) && !is_hidden(&by))
             };
             let differs = (other.histories)(read).into_iter().any(differs);
             if case.budget.is_stopped() {
@@ -182,20 +201,13 @@ impl<'a> Rereading<'a> {
         if self.times_decrease && !case.budget.is_stopped() && read(self.renames, 1).is_none() {
             return Err(times::OVERLAPPING.to_owned());
         }
-        let uses_time =
-            !matches!(by, By::Any(..) | By::Transactions(..)) || times::is_of_real_time(by.consistency());
         if uses_time && self.is_unordered {
             return Err(times::CONCATENATED.to_owned());
         }
-        let literal = Case { is_literal: true, ..case };
-        let judge = &|history| {
-            literal.judge(Some(by), Held::General(history), &mut Vec::new()).ok().map(|it| it.1.valid)
-        };
         if valid == Valid::No
             && uses_time
             && self.may_be_merged
-            && read(self.renames, 0)
-                .is_some_and(|it| Ties { history: &it, case, by, judge }.need_order_of_lines())
+            && read(self.renames, 0).is_some_and(|it| Ties { history: &it, case, by }.need_order_of_lines())
         {
             let why = "the time limit was reached before other orders of equal times were ruled out; --ignore-field time reports the violation";
             return if case.budget.is_stopped() {
@@ -204,11 +216,12 @@ impl<'a> Rereading<'a> {
                 Err(ties::MERGED.to_owned())
             };
         }
-        let ties = || Ties { history: &read(self.renames, 0)?, case, by, judge }.hidden_violation();
-        let doubt = (valid == Valid::Yes
-            && (uses_time || self.blurred.is_some() && by.consistency().contains("session")))
-        .then(|| self.blurred.or_else(|| self.has_ties.then(ties)?))
-        .flatten();
+        if valid == Valid::Yes && by.model() != "versioned-register" {
+            self.versions
+                .iter()
+                .find_map(|name| versions::as_condition(name, self.renames, read))
+                .map_or(Ok(()), Err)?;
+        }
         Ok(match doubt {
             Some(why) => Verdict::unknown(&verdict.check, why),
             None => verdict,
@@ -245,6 +258,11 @@ pub(crate) fn lost_in_export(
     let is_enqueue = |f: &Arc<str>| usual_name(&plain_name(f)) == Some("enqueue");
     let advice = other
         .map(|it| it.advice)
+        .or_else(|| {
+            versions::fields(history, renames)
+                .iter()
+                .find_map(|name| versions::as_condition(name, renames, read))
+        })
         .or_else(|| times::blurred(history, Duration::ZERO))
         .or_else(|| times::is_concatenated(history, renames).then(|| times::CONCATENATED.to_owned()))
         .or_else(|| super::numbers::unordered(history, history.functions().iter().any(is_enqueue)))

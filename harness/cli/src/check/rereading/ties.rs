@@ -4,16 +4,15 @@
 use std::collections::{BTreeSet, HashMap};
 
 use squall_checkers::Valid;
-use squall_checkers::internal::{REENTRANT, has_order_of_processes};
+use squall_checkers::internal::REENTRANT;
+use squall_history::import::Held;
 use squall_history::internal::{clues, with_ordered_ties, with_process_order};
 use squall_history::{History, Outcome};
 
 use crate::args::Renames;
 use crate::check::checker::By;
 use crate::check::choice::Case;
-use crate::check::command::initial;
 use crate::check::doubts::{HABIT_MIN, is_of_jepsen};
-use crate::check::functions::{self, TRANSACTIONS};
 
 /// For so many processes the check of a workload runs again, each time with the order of one.
 const PROCESSES_MAX: usize = 64;
@@ -26,15 +25,19 @@ pub(super) struct Ties<'a> {
     pub history: &'a History,
     pub case: Case<'a>,
     pub by: &'a By,
-    pub judge: &'a dyn Fn(History) -> Option<Valid>,
 }
 
 impl Ties<'_> {
+    fn judge(&self, history: History) -> Result<Valid, String> {
+        let literal = Case { is_literal: true, ..self.case };
+        literal.judge(Some(self.by), Held::General(history), &mut Vec::new()).map(|it| it.1.valid)
+    }
+
     /// The verdict if only these processes keep their order at equal times. It also orders them among each other.
     fn ordering(&self, is_ordered: impl Fn(u32) -> bool) -> Option<Valid> {
         let error = u64::try_from(self.case.args.clock_error.as_nanos()).ok()?;
         (!self.case.budget.is_stopped())
-            .then(|| (self.judge)(with_ordered_ties(self.history, is_ordered, error)))?
+            .then(|| self.judge(with_ordered_ties(self.history, is_ordered, error)).ok())?
     }
 
     /// Whether the history is valid if its times are exact, and its lines order equal ones.
@@ -42,28 +45,31 @@ impl Ties<'_> {
         self.ordering(|_| true) == Some(Valid::Yes)
     }
 
-    /// The answer of the search for rows, which is quicker for registers than the general one.
-    fn as_rows(&self) -> Option<bool> {
-        let is_of_rows = matches!(self.by.model(), "register" | "cas-register" | "multi-register");
-        let initial = initial(self.case.args).ok().filter(|_| is_of_rows && self.case.meanings.is_empty())?;
-        let mut history = with_ordered_ties(self.history, |_| false, 0);
-        functions::settle(&mut history, TRANSACTIONS);
-        (!tells_values(&history) && (initial.is_nil() || !history.nil_reads_may_be_unknown))
-            .then(|| has_order_of_processes(&history, &initial, self.case.budget))?
+    /// The checks of workloads compare pairs of operations, so they are run with the order of one process at a time.
+    fn is_valid_for_each(&self, processes: &BTreeSet<u32>) -> Option<bool> {
+        let mut is_complete = processes.len() <= PROCESSES_MAX;
+        for process in processes.iter().take(PROCESSES_MAX) {
+            match self.ordering(|it| it == *process) {
+                Some(Valid::No) => return Some(false),
+                valid => is_complete &= valid == Some(Valid::Yes),
+            }
+        }
+        is_complete.then_some(true)
     }
 
-    /// Whether the history is valid if each process keeps its order. `None` if that is too hard to tell.
-    fn is_valid_in_order(&self, processes: &BTreeSet<u32>) -> Option<bool> {
-        self.as_rows().or_else(|| self.is_valid_as_listed().then_some(true)).or_else(|| {
-            // The checks of workloads compare pairs of operations, so one process at a time is enough.
-            if matches!(self.by, By::Workload(..)) && self.by.model() != REENTRANT {
-                let mut tried = processes.iter().take(PROCESSES_MAX);
-                let is_violated = tried.any(|process| self.ordering(|it| it == *process) == Some(Valid::No));
-                let is_complete = processes.len() <= PROCESSES_MAX && !self.case.budget.is_stopped();
-                return (is_violated || is_complete).then_some(!is_violated);
-            }
-            let valid = (self.judge)(with_process_order(with_ordered_ties(self.history, |_| false, 0)));
-            (valid != Some(Valid::Unknown)).then_some(valid == Some(Valid::Yes))
+    /// Whether the history is valid if each process keeps its order. `None` if that is too hard to tell. An error says what it depends on.
+    fn is_valid_in_order(&self, processes: &BTreeSet<u32>) -> Result<Option<bool>, String> {
+        // Registers have a search that is quicker than a refutation of the order of the lines.
+        let is_of_registers = matches!(self.by.model(), "register" | "cas-register" | "multi-register");
+        if !is_of_registers && self.is_valid_as_listed() {
+            return Ok(Some(true));
+        }
+        if matches!(self.by, By::Workload(..)) && self.by.model() != REENTRANT {
+            return Ok(self.is_valid_for_each(processes));
+        }
+        Ok(match self.judge(with_process_order(with_ordered_ties(self.history, |_| false, 0)))? {
+            Valid::Unknown => (is_of_registers && self.is_valid_as_listed()).then_some(true),
+            valid => Some(valid == Valid::Yes),
         })
     }
 
@@ -90,14 +96,15 @@ impl Ties<'_> {
             });
         }
         Some(match self.is_valid_in_order(&tied) {
-            Some(true) => return None,
-            Some(false) => format!(
+            Ok(Some(true)) => return None,
+            Err(question) => question,
+            Ok(Some(false)) => format!(
                 "the history is valid only if operations of one process {what} took effect in another order than it made them; {advice}"
             ),
-            None if self.case.budget.is_stopped() => {
+            Ok(None) if self.case.budget.is_stopped() => {
                 format!("the time limit was reached while operations {what} were ordered; {advice}")
             }
-            None => format!(
+            Ok(None) => format!(
                 "the times are too coarse: no order of the operations {what} was found that follows each process; {advice}"
             ),
         })
@@ -106,14 +113,8 @@ impl Ties<'_> {
     /// Whether a violation may be gone if equal times only order the events of each process.
     pub fn need_order_of_lines(&self) -> bool {
         let processes = BTreeSet::from_iter(self.history.ops().map(|op| op.process));
-        self.ordering(|_| false) != Some(Valid::No) && self.is_valid_in_order(&processes) != Some(false)
+        self.ordering(|_| false) != Some(Valid::No) && self.is_valid_in_order(&processes) != Ok(Some(false))
     }
-}
-
-/// Whether writes answer more than one status. The search for rows would not judge that.
-fn tells_values(history: &History) -> bool {
-    let writes = history.ops().filter(|op| op.f == "write" && op.outcome == Outcome::Ok);
-    BTreeSet::from_iter(writes.filter(|op| op.output != op.input).map(|op| op.output)).len() > 1
 }
 
 pub(super) fn may_be_merged(history: &History, renames: &Renames) -> bool {

@@ -1,7 +1,11 @@
 //! Numbers of changed rows as drivers give them: PostgreSQL's command tags, `rowCount`, and the texts that etcd's JSON has for integers.
 
+use std::cell::OnceCell;
+
+use rustc_hash::FxHashSet;
+
 use super::deletes::count_in;
-use super::{Functions, with_steps};
+use super::{Functions, held, with_steps};
 use crate::names::{is_conditional_put, is_update};
 use crate::notation::Notation;
 use crate::{History, Op, Value};
@@ -24,18 +28,27 @@ pub(super) fn settle(history: &mut History, notation: &Notation) {
             return count.map(deleted);
         }
         // A document with a `count` may be the value that was found.
-        let is_of_rows = matches!(op.output.as_map(), Some([(name, _)]) if name.as_map_key().to_lowercase().contains("row"));
+        let names_rows = |name: String| name.to_lowercase().contains("row") || name == "changes";
+        let is_of_rows = matches!(op.output.as_map(), Some([(name, _)]) if names_rows(name.as_map_key()));
         let count = count.or(count_in(op.output).as_int().filter(|_| is_of_rows))?;
         matches!(count, 0..=1).then_some(Value::Bool(count == 1))
     };
-    let answer = |op: &Op<'_>| answer(op).filter(|_| !notation.names(op.output));
+    // A delete may answer the document that it has removed.
+    let written = OnceCell::new();
+    let is_value = |op: &Op<'_>| {
+        written
+            .get_or_init(|| FxHashSet::from_iter(held(history, &known, notation).into_iter().map(|it| it.1)))
+            .contains(op.output)
+    };
+    let answer = |op: &Op<'_>| answer(op).filter(|_| !notation.names(op.output) && !is_value(op));
     let answers = Vec::from_iter(history.ops_of(counts).filter_map(|op| Some((op.index, answer(&op)?))));
+    drop(written);
     answers.into_iter().for_each(|(index, answer)| history.set_output(index as usize, answer));
     let step = |name: &str, rest: &[Value]| {
         Ok(match (name, rest) {
-            ("delete" | "delete-range", [what, answer]) => {
-                count(answer).map(|count| Value::list([name.into(), what.clone(), deleted(count)]))
-            }
+            ("delete" | "delete-range", [what, answer]) => count(answer)
+                .filter(|_| !notation.names(answer))
+                .map(|count| Value::list([name.into(), what.clone(), deleted(count)])),
             _ => None,
         })
     };

@@ -14,8 +14,17 @@ use crate::{History, Op, Outcome, Value, plain_name};
 
 const DONE: [&str; 6] = ["ok", "true", "yes", "success", "deleted", "removed"];
 /// What replies call the number of deleted rows.
-const COUNTS: [&str; 7] =
-    ["deleted", "removed", "count", "deleted-count", "rowcount", "row-count", "rows-affected"];
+const COUNTS: [&str; 9] = [
+    "deleted",
+    "removed",
+    "count",
+    "deleted-count",
+    "rowcount",
+    "row-count",
+    "rows-affected",
+    "affected-rows",
+    "changes",
+];
 const ADVICE: &str = "say what an answer means with --status ANSWER=ok (success, and nothing of the row), =found, =not-found, \
                       =fail or =info, or write false for no row, and \
                       else {\"found\": true} or {\"value\": OLD}";
@@ -157,6 +166,15 @@ pub(super) fn drop_ignored(history: &mut History, notation: &Notation) {
         |op: &Op<'_>| op.outcome == Outcome::Ok && op.output != op.input && !notation.names(op.output);
     for index in Vec::from_iter(ignored.filter(is_answer).map(|op| op.index as usize)) {
         history.set_output(index, Value::Nil);
+    }
+    let step = |name: &str, rest: &[Value]| {
+        Ok(match rest {
+            [what, _] if is_ignored(name) => Some(Value::list([name.into(), what.clone(), Value::Nil])),
+            _ => None,
+        })
+    };
+    if let Some(txn) = history.function("txn").filter(|_| !notation.unanswering.is_empty()) {
+        history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
     }
 }
 

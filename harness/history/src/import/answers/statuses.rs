@@ -13,7 +13,7 @@ const BLIND: [&str; 6] = ["write", "insert", "enqueue", "acquire", "release", "t
 /// Those that may answer a sum, a length or a flag.
 const COUNTING: [&str; 4] = ["append", "increment", "decrement", "add"];
 /// More different answers than these are no codes.
-const CODES_MAX: usize = 6;
+pub(super) const CODES_MAX: usize = 6;
 /// What Memcached answers to a write without effect.
 const NOT_STORED: &str = "not_stored";
 /// The status of a change that answers the previous value, and had none.
@@ -173,6 +173,12 @@ fn of_function(
     // Where a `cas` says yes and no in other ways, its null is not just a missing answer.
     let is_third_answer = f == "cas"
         && [true, false].iter().all(|&it| all.clone().any(|op| took_effect(op.output) == Some(it)));
+    // Redis declines with null, so where that is the only way to say no, `null=ok` is meant for silent deletes.
+    let declines_with_null = (f == "cas" || DECLINABLE.contains(&f) || is_update(&history.functions()[id]))
+        && notation.status_of("null") == Some("ok")
+        && known.ops(history, "delete").any(|op| op.outcome == Outcome::Ok && op.output.is_nil())
+        && all.clone().any(|op| op.output != op.input && took_effect(op.output) == Some(true))
+        && all.clone().all(|op| op.output == op.input || took_effect(op.output) != Some(false));
     let finds_values = f == "read" && known.has("write") || matches!(f, "dequeue" | TAKE);
     // Where all calls answer one of a few codes, an answer equals its argument only by chance.
     let are_codes = (DECLINABLE.contains(&f) || is_update(&history.functions()[id]))
@@ -186,6 +192,7 @@ fn of_function(
             status_in(op.output, notation).filter(|it| *it != NOT_FOUND)
         }
         Value::Nil if is_void && is_change || is_swap(op.f) || !is_change && f != "cas" => None,
+        Value::Nil if declines_with_null => None,
         Value::Nil => notation.status_of("null").filter(|status| {
             (*status != NOT_FOUND || is_third_answer) && (*status != MISMATCH || f != "write")
         }),

@@ -3,6 +3,7 @@
 use rustc_hash::FxHashSet;
 
 use super::deletes::count_in;
+use super::statuses::CODES_MAX;
 use super::{took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::is_update;
@@ -21,8 +22,15 @@ pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
     // `RETURNING` answers the new value, which may be 0.
     let are_flags =
         said().any(|op| op.output != op.input) && said().all(|op| took_effect(op.output).is_some());
+    let is_unmatched = |op: &Op<'_>| {
+        history.meta(op.index as usize).is_some_and(|it| it.error.as_deref() == Some(UNMATCHED))
+    };
+    // Where refusals have another form, numbers that vary more than codes are the versions that were made.
+    let are_versions = updates().any(|op| is_unmatched(&op) || *op.output == Value::Bool(false))
+        && said().all(|op| matches!(op.output, Value::Int(1..) | Value::Bool(false)))
+        && FxHashSet::from_iter(said().map(|op| op.output)).len() > CODES_MAX;
     let flag = |op: &Op<'_>| {
-        if op.output == op.input && !are_flags {
+        if op.output == op.input && !are_flags || are_versions && op.output.as_int().is_some() {
             Some(true)
         } else if op.output.as_list().is_some() {
             is_row_of(op.output, op.input).then_some(true)
@@ -31,9 +39,6 @@ pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
         }
     };
     let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
-    let is_unmatched = |op: &Op<'_>| {
-        history.meta(op.index as usize).is_some_and(|it| it.error.as_deref() == Some(UNMATCHED))
-    };
     let has_found = |op: &Op<'_>| match op.outcome {
         Outcome::Info => Ok(Some(true)),
         Outcome::Fail => Ok(is_unmatched(op).then_some(false)),

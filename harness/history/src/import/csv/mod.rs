@@ -85,6 +85,7 @@ pub(super) fn read(
         .iter()
         .any(|(name, field)| *field == Field::Start && fields::has_unit(name.trim_matches('"')));
     finished.history.clues.respelled = table.respelled.take();
+    finished.history.clues.spelled_key = table.spelled_key.take();
     for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {
         finished.history.clues.note_skipped(name.trim_matches('"'));
     }
@@ -109,6 +110,7 @@ struct Table {
     is_padded: bool,
     has_appends: bool,
     respelled: Option<String>,
+    spelled_key: Option<String>,
 }
 
 impl Table {
@@ -150,7 +152,8 @@ impl Table {
             .columns
             .iter()
             .map(|(name, field)| (&**name, *field, fields::field(name.trim_matches('"')).1));
-        plain::Rows::of(header, self.delimiter).filter(|_| self.notation.is_usual())
+        plain::Rows::of(header, self.delimiter)
+            .filter(|_| self.notation.is_usual() && !self.notation.keeps_keys)
     }
 
     /// The unit of times in the first rows, and whether the first row is a whole operation instead of an event.
@@ -226,11 +229,16 @@ impl Table {
             if may_be_text && self.respelled.is_none() {
                 self.respelled = Some(whole.to_string());
             }
+            if *field == Field::Key && self.spelled_key.is_none() && has_other_spellings(text) {
+                self.spelled_key = Some(text.to_owned());
+            }
             if may_be_text && self.notation.keeps_spelling {
                 self.json.extend_from_slice(quoted(&whole).as_bytes());
             } else if text.is_empty() {
                 self.json.extend_from_slice(b"null");
-            } else if serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() {
+            } else if *field == Field::Key && self.notation.keeps_keys {
+                self.json.extend_from_slice(quoted(text).as_bytes());
+            } else if python::is_json(text) {
                 self.json.extend_from_slice(text.as_bytes());
             } else if let Some(json) =
                 python::as_json(text).filter(|_| matches!(field, Field::Value | Field::Input | Field::Output))
@@ -324,6 +332,11 @@ fn is_respelled(cell: &str, is_key: bool) -> bool {
     cell.starts_with(|c: char| c.is_ascii_digit() || c == '-')
         && (cell.contains(['e', 'E']) || has_needless_zero() || cell == "-0")
         && cell.parse::<f64>().is_ok()
+}
+
+/// Whether a cell is JSON that another cell may equal: a string, a structure, a fraction, or null beside an empty cell.
+fn has_other_spellings(cell: &str) -> bool {
+    (cell.starts_with(['"', '[', '{']) || cell.contains('.') || cell == "null") && python::is_json(cell)
 }
 
 /// Whether a number looks like `1.234`, which may be meant as 1234.

@@ -136,6 +136,8 @@ impl Plain for Rows {
                     f = from..from
                         + rest.word().filter(|word| !matches!(*word, b"null" | b"true" | b"false"))?.len();
                 }
+                // The general reader notes the keys that may equal others in another spelling.
+                Field::Key if rest.0.starts_with(b"\"\"\"") || rest.0.starts_with(b"null") => return None,
                 Field::Key => key = self.cell(&mut rest, pool)?,
                 Field::Value => value = self.cell(&mut rest, pool)?,
                 Field::Input => input = self.cell(&mut rest, pool)?,

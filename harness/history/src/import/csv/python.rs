@@ -21,7 +21,7 @@ pub(super) fn as_json(cell: &str) -> Option<String> {
     is_json(&json).then_some(json)
 }
 
-fn is_json(text: &str) -> bool {
+pub(super) fn is_json(text: &str) -> bool {
     serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok()
 }
 

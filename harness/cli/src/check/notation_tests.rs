@@ -16,7 +16,7 @@ use super::functions;
 use crate::args::{Cli, Command, Renames};
 
 /// The verdict with its warnings, or the refusal. A certificate about rows must be accepted.
-fn judged(text: &str, flags: &str) -> Result<(Valid, String), String> {
+pub(super) fn judged(text: &str, flags: &str) -> Result<(Valid, String), String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(file.path(), text).unwrap();
     let matches =

@@ -233,6 +233,9 @@ pub(super) fn judge(
             )
         }));
     }
+    if may_guess && all.is_empty() {
+        verdict.warnings.extend(unread::constant_flag(history, origins, object));
+    }
     if !known.is_empty() {
         let meaning = declared.unwrap_or(Meaning::Previous);
         let strict = judge(&known, meaning, true)?;

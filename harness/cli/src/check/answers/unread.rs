@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use squall_history::{History, Op, Outcome, Value};
 
+use super::Object;
 use super::telling::{Origins, number};
 use crate::check::doubts::is_error;
 
@@ -48,6 +49,29 @@ pub(super) fn refuse(
         "the answers of `{f}` vary, but squall cannot judge one such as {answer} of operation #{index}. Record only the value, sum, \
          length or flag, as JSON, and say with --answers which it is; or pass --ignore-answers {f}"
     ))
+}
+
+/// Says so if all changes answer one flag. A sound store that means success by it writes the same file as a broken one that means more.
+pub(super) fn constant_flag(history: &History, origins: &Origins, object: Object) -> Option<String> {
+    let (what, meaning) = match object {
+        Object::Value => ("whether the row was new", "new"),
+        Object::Set => ("whether the set was changed", "changed"),
+        Object::Text | Object::Sum => return None,
+    };
+    let changes = || {
+        history
+            .ops()
+            .filter(|op| op.outcome == Outcome::Ok && op.f == object.changes()[0] && op.output != op.input)
+    };
+    let last =
+        changes().nth(CALLS_MIN - 1).filter(|op| matches!(op.output, Value::Bool(_) | Value::Int(0..=1)))?;
+    changes().all(|op| op.output == last.output || origins.of(&op) != origins.of(&last)).then(|| {
+        format!(
+            "every `{}` answers {}, which is read as success; if it says {what}, pass --answers {meaning}",
+            origins.name(&last),
+            last.output
+        )
+    })
 }
 
 /// Whether an answer says in words that its row is new, or that it is not. `found: false` may be a field that only reads set.

@@ -7,7 +7,7 @@ use squall_history::{History, Op, Outcome, Value};
 
 use super::ranges::{Bounds, CLOSED, with_bounds};
 use super::reads::without;
-use super::{Doubt, HABIT_MIN, SYSTEMATIC, with_upper_bounds};
+use super::{Doubt, SYSTEMATIC, with_upper_bounds};
 use crate::check::answers::Origins;
 
 /// Whether a scan has answered, alone or in a transaction.
@@ -88,7 +88,7 @@ fn part_of_predicate<'a>(predicate: &'a Value, wanted: &str) -> Option<&'a Value
     }
 }
 
-fn is_ranged(step: &str) -> bool {
+pub(super) fn is_ranged(step: &str) -> bool {
     matches!(step, "scan" | "delete-range" | "rp")
 }
 
@@ -232,39 +232,6 @@ pub(super) fn other_order(history: &History) -> Option<Doubt> {
             "scans such as #{} do not return their keys in the order of their bytes or numbers. If they should, pass --literal; if the \
              store promises no order, write the rows as a map and leave out scans with a limit; if another, record keys that sort as it does",
             example.op.index
-        ),
-    })
-}
-
-/// The collations of SQL compare keys without case, which shows in rows that two keys share, and in bounds and limits.
-pub(super) fn without_case(history: &History) -> Option<Doubt> {
-    fn lower(value: &Value) -> Value {
-        match value {
-            Value::Str(text) => Value::str(text.to_lowercase()),
-            Value::List(items) => Value::list(Vec::from_iter(items.iter().map(lower))),
-            Value::Map(parts) => {
-                Value::map(parts.iter().map(|(name, part)| (lower(name), lower(part))).collect())
-            }
-            other => other.clone(),
-        }
-    }
-    let all = || history.ops().flat_map(|op| steps(&op));
-    let keys = HashSet::<&Value>::from_iter(all().map(|step| step.1).filter(|key| key.as_str().is_some()));
-    let are_shared = history.len() >= HABIT_MIN
-        && HashSet::<_>::from_iter(keys.iter().copied().map(lower)).len() < keys.len();
-    let may_matter = are_shared || all().filter(|step| is_ranged(step.0)).nth(SYSTEMATIC - 1).is_some();
-    let example = keys.into_iter().filter(|key| may_matter && lower(key) != **key).min()?;
-    let rewrite = |op: &Op<'_>| {
-        let f = ["read", "write", "insert", "cas", "delete", "scan", "delete-range", "txn"]
-            .into_iter()
-            .find(|f| *f == op.f)?;
-        Some(Rewritten { f, key: lower(op.key), input: lower(op.input), output: lower(op.output) })
-    };
-    Some(Doubt {
-        other: rewritten(history, rewrite),
-        advice: format!(
-            "the history is valid only if keys such as {example} are compared without case. If they should be, record them in lower case; \
-             if not, pass --literal"
         ),
     })
 }

@@ -1,6 +1,7 @@
 //! Answers that can be read in two ways. A verdict stands only if the other reading has it too.
 
 mod arguments;
+mod collations;
 mod conventions;
 mod errors;
 #[cfg(test)]
@@ -145,7 +146,8 @@ pub(super) fn settle(
         (true, &conventions::other_order),
         (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
         (true, &|history| conventions::other_bounds(history, is_valid)),
-        (true, &|history| conventions::without_case(history).filter(|it| is_valid(&it.other))),
+        (true, &|history| collations::without_case(history).filter(|it| is_valid(&it.other))),
+        (true, &|history| collations::other_types(history, is_valid)),
         (true, &conventions::patterns),
         (true, &conventions::other_keys),
         (true, &conventions::unrelated_bounds),

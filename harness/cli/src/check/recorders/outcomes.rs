@@ -389,3 +389,22 @@ fn answers_are_ignored_in_steps_and_under_the_name_in_the_file() {
         );
     }
 }
+
+#[test]
+fn a_constant_flag_of_writes_is_named_in_a_warning() {
+    let text = each(|it| it["output"] = if it["f"] == "put" { json!(1) } else { it["output"].clone() })(
+        Map("get").run(1, false),
+    );
+    let (valid, warnings) = crate::check::notation_tests::judged(&text, "").unwrap();
+    assert!(valid == super::Valid::Yes && warnings.contains("every `put` answers 1"), "{warnings}");
+    assert_eq!(super::valid(&text, "--answers new"), Ok(super::Valid::No));
+}
+
+#[test]
+fn a_named_count_of_an_update_may_be_that_of_changed_rows() {
+    let call = |(at, (f, input, output)): (i64, (&str, i64, Json))| json!({"f": f, "key": "a", "input": input, "output": output, "start": 2 * at, "end": 2 * at + 1});
+    let update = |value, count| ("put-if-present", value, json!({"affectedRows": count}));
+    let text =
+        super::lines((0..).zip([("put", 5, Json::Null), update(6, 1), update(6, 0)]).map(call).collect());
+    assert!(super::valid(&text, "").unwrap_err().contains("MySQL"));
+}

@@ -232,3 +232,21 @@ fn equal_times_do_not_hide_what_an_error_says() {
     assert_eq!(super::valid(&table, "--model cas-register"), Ok(Valid::Unknown));
     assert_eq!(super::valid(&table, "--model cas-register --status mismatch=fail"), Ok(Valid::Yes));
 }
+
+#[test]
+fn an_exported_table_does_not_vouch_for_the_unit_of_its_times() {
+    let exported = |records| {
+        let (history, mut table) =
+            (crate::check::notation_tests::read(&lines(records), &Default::default()), Vec::new());
+        squall_history::export::csv(&history, &mut table).unwrap();
+        String::from_utf8(table).unwrap()
+    };
+    for verdicts in twins(super::Store::Map("get"), exported, "--clock-error 5us") {
+        assert_eq!(verdicts[0], Ok(Valid::Unknown));
+    }
+    judges(
+        Queue,
+        exported,
+        "--clock-error 1us --field start_nanos=start_us --field end_nanos=end_us --field intended_nanos=intended_us",
+    );
+}

@@ -395,3 +395,33 @@ fn a_removed_document_is_no_count() {
     };
     assert_eq!([8, 7].map(|it| valid(&table(it), "")), [Ok(Valid::Yes), Ok(Valid::No)]);
 }
+
+/// A put of each row, and then three reads with this step.
+fn rows_then(rows: &[(Json, Json)], step: &Json) -> String {
+    let steps = rows.iter().map(|(key, value)| json!(["w", key, value])).chain([step; 3].map(Json::clone));
+    lines(Vec::from_iter(
+        (0..)
+            .zip(steps)
+            .map(|(at, step)| json!({"f": "txn", "value": [step], "start": 2 * at, "end": 2 * at + 1})),
+    ))
+}
+
+#[test]
+fn a_limit_does_not_hide_that_keys_have_another_type() {
+    let forms: [(fn(i64) -> Json, [i64; 2], &str); 2] =
+        [(|it| json!(it.to_string()), [1, 2], "as numbers"), (|it| json!(it), [1, 10], "as texts")];
+    for (key, first, advice) in forms {
+        let rows = Vec::from_iter((1..=30).map(|it| (key(it), json!(7))));
+        let text = rows_then(&rows, &json!(["scan", {"limit": 2}, first.map(|it| json!([key(it), 7]))]));
+        assert!(valid(&text, "").unwrap_err().contains(advice), "{advice}");
+        assert_eq!(valid(&text, "--literal"), Ok(Valid::No));
+    }
+}
+
+#[test]
+fn predicates_may_compare_values_without_case() {
+    let rows = [(json!(1), json!("e")), (json!(2), json!("x"))];
+    let judged = |key: usize| valid(&rows_then(&rows, &json!(["rp", ["<", "H"], [rows[key]]])), "");
+    assert!(judged(0).unwrap_err().contains("without case"));
+    assert_eq!(judged(1), Ok(Valid::No));
+}

@@ -31,7 +31,12 @@ pub(super) fn settle(history: &mut History, notation: &Notation) {
         let names_rows = |name: String| name.to_lowercase().contains("row") || name == "changes";
         let is_of_rows = matches!(op.output.as_map(), Some([(name, _)]) if names_rows(name.as_map_key()));
         let count = count.or(count_in(op.output).as_int().filter(|_| is_of_rows))?;
-        matches!(count, 0..=1).then_some(Value::Bool(count == 1))
+        // The 0 of an update may count changed rows, which is asked later.
+        matches!(count, 0..=1).then_some(if is_update(op.f) {
+            Value::Int(count)
+        } else {
+            Value::Bool(count == 1)
+        })
     };
     // A delete may answer the document that it has removed.
     let written = OnceCell::new();

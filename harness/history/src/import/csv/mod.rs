@@ -84,6 +84,10 @@ pub(super) fn read(
         .columns
         .iter()
         .any(|(name, field)| *field == Field::Start && fields::has_unit(name.trim_matches('"')));
+    // An export calls its times nanoseconds even if its source has named no unit.
+    finished.history.clues.has_units &= !["intended_nanos", "start_nanos"].iter().all(|name| {
+        table.notation.name(name) == *name && table.columns.iter().any(|it| it.0.trim_matches('"') == *name)
+    });
     finished.history.clues.respelled = table.respelled.take();
     finished.history.clues.spelled_key = table.spelled_key.take();
     for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {

@@ -9,6 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::ImportError;
 use super::keyed::is_transaction;
+use crate::fields::{Field, field};
 use crate::names::{is_ranged, meant};
 use crate::{History, Op, Value, float};
 
@@ -85,11 +86,18 @@ fn settle_integers(history: &mut History, asked: &Types, answered: &Types) -> Op
     if answered.numbers == 0 || asked.texts == 0 || reads_keep_texts(history) {
         return None;
     }
-    let (mut written, has_scans) = (FxHashSet::default(), has_scans(history));
+    let (mut written, mut has_text_values, has_scans) = (FxHashSet::default(), false, has_scans(history));
     for op in history.ops() {
         written_by(&op, has_scans, &mut |scalar| {
             written.insert(scalar.clone());
         });
+        if !is_ranged(op.f) {
+            written_by(&op, false, &mut |scalar| has_text_values |= as_number(scalar).is_some());
+        }
+    }
+    // If only keys are such texts, and scans return them so, numbers are values or counts.
+    if !has_text_values && answered.texts > 0 {
+        return None;
     }
     let text = |value: &Value| {
         let text = Value::str(value.as_int()?.to_string());
@@ -119,9 +127,22 @@ fn reads_keep_texts(history: &History) -> bool {
             .filter_map(|step| step.get(2));
         of_steps
             .chain(of_function[usize::from(op.f_id)].then_some(op.output))
-            .for_each(|answer| each(answer, &mut |scalar| read.note(scalar)));
+            .for_each(|answer| each_held(answer, &mut |scalar| read.note(scalar)));
     }
     read.texts > 0 && read.numbers == 0
+}
+
+/// The scalars of an answer, without the versions and flags beside a `value`.
+fn each_held(answer: &Value, see: &mut impl FnMut(&Value)) {
+    let parts = answer.as_map().unwrap_or_default();
+    match parts.iter().find(|(name, _)| name.as_str().is_some_and(|it| field(it).0 == Field::Value)) {
+        Some((_, value)) => each(value, see),
+        None if matches!(answer, Value::List(_) | Value::Map(_)) => {
+            let inner = answer.as_list().unwrap_or_default().iter().chain(parts.iter().map(|(_, part)| part));
+            inner.for_each(|part| each_held(part, see));
+        }
+        None => see(answer),
+    }
 }
 
 #[derive(Default)]

@@ -425,3 +425,29 @@ fn predicates_may_compare_values_without_case() {
     assert!(judged(0).unwrap_err().contains("without case"));
     assert_eq!(judged(1), Ok(Valid::No));
 }
+
+#[test]
+fn versions_and_counts_are_not_taken_for_texts_that_are_written() {
+    let with_revisions = each(|it| {
+        let number = |value: &Json| json!((value.as_i64().unwrap() - 1000).to_string());
+        if it["f"] == "put" {
+            it["input"] = number(&it["input"]);
+        } else if it["f"] == "get" && !it["output"].is_null() {
+            it["output"] =
+                json!({"value": number(&it["output"]), "revision": it["output"].as_i64().unwrap() - 1000});
+        }
+    });
+    super::judges(super::Store::Map("get"), with_revisions, "--literal");
+    let with_counts = |mut records: Vec<Json>| {
+        records.splice(0..0, [json!({"f": "put", "key": 9, "input": 7, "start": 0, "end": 1})]);
+        let scan = json!({"f": "scan", "input": {"prefix": "9"}, "output": [["9", 7]], "start": 2, "end": 3});
+        let write = each(|it| {
+            it["key"] = json!(it["key"].to_string());
+            it["output"] =
+                it["output"].as_bool().map_or(it["output"].clone(), |found| json!(u8::from(found)));
+            take(it, "process");
+        });
+        write(records) + &lines(vec![scan])
+    };
+    super::judges(super::Store::Map("del"), with_counts, "");
+}

@@ -82,7 +82,7 @@ fn inner(key: &Value, answer: &Value, notation: &Notation) -> Result<Option<Valu
             Field::Value if value.is_none() => value = Some(part),
             Field::Found if part.as_bool().is_some() => found = part.as_bool(),
             Field::Key if part == key => {}
-            Field::Beside if part.as_int().is_some() => {}
+            Field::Beside if part.as_map_key().parse::<i64>().is_ok() => {}
             _ => return Ok(None),
         }
     }

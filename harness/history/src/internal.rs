@@ -5,7 +5,7 @@ pub use crate::float::refuse_rounded_integers;
 pub use crate::import::answers::{
     answer_values, is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent, names_outage,
 };
-pub use crate::names::is_swap;
+pub use crate::names::{is_swap, is_update};
 pub use crate::notation::Notation;
 pub use crate::reply::{CREATED, DECLINED, MISSED, UNMATCHED, was_found};
 pub use crate::runlog::append::{LogEnd, read_log_to_end};

@@ -71,7 +71,8 @@ pub(crate) fn is_conditional_put(f: &str) -> bool {
     CONDITIONAL_PUTS.contains(&&*plain_name(f))
 }
 
-pub(crate) fn is_update(f: &str) -> bool {
+/// Whether a function is a write that only replaces a row.
+pub fn is_update(f: &str) -> bool {
     UPDATES.contains(&&*plain_name(f))
 }
 

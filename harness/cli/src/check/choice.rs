@@ -15,7 +15,7 @@ use squall_checkers::internal::{hardest_advice, is_of_rows};
 use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
 use squall_history::import::{Format, Held};
-use squall_history::internal::without_answers;
+use squall_history::internal::{is_update, without_answers};
 use squall_history::{History, plain_name, usual_name};
 
 use super::answers::{self, Meaning, Origins};
@@ -106,6 +106,8 @@ impl Case<'_> {
             name.starts_with("del")
                 && history.ops().flat_map(|op| doubts::steps(&op)).any(|step| is_same_function(name, step.0))
         };
+        // Updates have become transactions and reads.
+        let is_step = |name: &str| is_step(name) || is_update(name) && history.function("txn").is_some();
         if let Some(f) =
             self.ignored.iter().find(|it| !origins.has(|f| is_same_function(it, f)) && !is_step(it))
         {

@@ -59,9 +59,12 @@ pub(super) fn constant_flag(history: &History, origins: &Origins, object: Object
         Object::Text | Object::Sum => return None,
     };
     let changes = || {
-        history
-            .ops()
-            .filter(|op| op.outcome == Outcome::Ok && op.f == object.changes()[0] && op.output != op.input)
+        history.ops().filter(|op| {
+            op.outcome == Outcome::Ok
+                && op.f == object.changes()[0]
+                && !op.input.is_nil()
+                && op.output != op.input
+        })
     };
     let last =
         changes().nth(CALLS_MIN - 1).filter(|op| matches!(op.output, Value::Bool(_) | Value::Int(0..=1)))?;

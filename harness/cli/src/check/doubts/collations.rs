@@ -1,11 +1,13 @@
 //! Stores that compare keys or values in another way than their recorded form suggests.
 
-use std::collections::HashSet;
+use std::cell::OnceCell;
+use std::collections::{HashMap, HashSet};
 
 use squall_history::internal::with_values;
 use squall_history::{History, Op, Value};
 
 use super::conventions::{is_ranged, steps};
+use super::reads::loosely;
 use super::{Doubt, HABIT_MIN, SYSTEMATIC};
 
 fn all_steps(history: &History) -> impl Iterator<Item = (&str, &Value, &Value)> {
@@ -49,24 +51,111 @@ pub(super) fn without_case(history: &History) -> Option<Doubt> {
 /// Gives a key another form.
 type Convert = fn(&Value) -> Value;
 
-/// Keys that are recorded as numbers may be texts in the store, or the reverse. Scans with a limit often look sorted either way.
-pub(super) fn other_types(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
-    (history.len() >= HABIT_MIN && has_ranges(history)).then_some(())?;
-    let ways: [(&str, Convert); 2] = [
-        ("numbers", |key| {
+/// What locales compare first: the digits, and the small Latin letters without their accents.
+fn letters(text: &str) -> String {
+    const ALIKE: [&str; 8] = ["aàáâãäå", "cç", "eèéêë", "iìíîï", "nñ", "oòóôõöø", "uùúûü", "yýÿ"];
+    let plain =
+        |c: char| ALIKE.iter().find(|it| it.contains(c)).and_then(|it| it.chars().next()).unwrap_or(c);
+    text.to_lowercase().chars().filter(|c| c.is_alphanumeric()).map(plain).collect()
+}
+
+fn in_text(key: &Value, new: fn(&str) -> String) -> Value {
+    key.as_str().map_or_else(|| key.clone(), |it| Value::str(new(it)))
+}
+
+/// Keys that are recorded as numbers may be texts in the store or the reverse, and collations ignore padding or punctuation. Scans with a
+/// limit often look sorted either way.
+pub(super) fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+    (history.len() >= HABIT_MIN).then_some(())?;
+    let ways: [(&str, Convert); _] = [
+        ("as numbers", |key| {
             key.as_str().and_then(|it| it.parse().ok()).map_or_else(|| key.clone(), Value::Int)
         }),
-        ("texts", |key| key.as_int().map_or_else(|| key.clone(), |it| Value::str(it.to_string()))),
+        ("as texts", |key| key.as_int().map_or_else(|| key.clone(), |it| Value::str(it.to_string()))),
+        ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
+        ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
+        ("without case, accents and punctuation", |key| in_text(key, letters)),
+        ("first without case, accents and punctuation", |key| {
+            in_text(key, |it| format!("{}\0{it}", letters(it)))
+        }),
     ];
-    ways.into_iter().find_map(|(what, convert)| {
-        let example = all_steps(history).map(|step| step.1).find(|key| convert(key) != **key)?;
+    let (keys, has_ranges) =
+        (HashSet::<&Value>::from_iter(all_steps(history).map(|step| step.1)), has_ranges(history));
+    ways.into_iter().find_map(|(how, convert)| {
+        let example = keys.iter().copied().filter(|key| convert(key) != **key).min()?;
+        (has_ranges || HashSet::<_>::from_iter(keys.iter().copied().map(convert)).len() < keys.len()).then_some(())?;
         let other = with_values(history, |op| Some(with_keys(op, convert)));
         let advice = format!(
-            "the history is valid only if keys such as {example} are ordered as {what}. If they should be, record keys and bounds as {what} \
+            "the history is valid only if keys such as {example} are compared {how}. If they should be, record keys and bounds in that form, \
              in JSON lines; if not, pass --literal"
         );
         is_valid(&other).then_some(Doubt { other, advice })
     })
+}
+
+/// The history in which `new` has replaced conditions of predicates.
+fn with_conditions(history: &History, new: &dyn Fn(&[Value]) -> Option<Value>) -> History {
+    fn replaced(predicate: &Value, new: &dyn Fn(&[Value]) -> Option<Value>) -> Value {
+        match predicate.as_list().unwrap_or_default() {
+            [name, ..] if name.as_str() == Some("and") => each(predicate, |_, part| replaced(part, new)),
+            condition => new(condition).unwrap_or_else(|| predicate.clone()),
+        }
+    }
+    let step = |_, step: &Value| match step.as_list().unwrap_or_default() {
+        [f, predicate, rest @ ..] if f.as_str() == Some("rp") => {
+            Value::list([&[f.clone(), replaced(predicate, new)], rest].concat())
+        }
+        _ => step.clone(),
+    };
+    with_values(history, |op| {
+        (op.f == "txn").then(|| [op.key.clone(), each(op.input, step), each(op.output, step)])
+    })
+}
+
+/// The values that are written, if there are predicates.
+fn selected_values(history: &History) -> Option<HashSet<&Value>> {
+    history.function("txn").and_then(|_| all_steps(history).find(|step| step.0 == "rp"))?;
+    let in_steps =
+        all_steps(history).filter(|step| matches!(step.0, "w" | "write" | "insert")).map(|step| step.2);
+    let alone = history.ops().filter(|op| matches!(op.f, "write" | "insert" | "cas"));
+    Some(in_steps.chain(alone.map(|op| op.input.as_pair().map_or(op.input, |it| it.1))).collect())
+}
+
+/// SQL converts a parameter to the type of its column, so that "1" and true select 1.
+pub(super) fn converted_operands(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+    let written = selected_values(history)?;
+    let alike = HashMap::<String, &Value>::from_iter(written.iter().map(|it| (loosely(it), *it)));
+    let example = OnceCell::new();
+    let other = with_conditions(history, &|condition| {
+        let [name, operand] = condition else { return None };
+        let stored = *alike
+            .get(&loosely(operand))
+            .filter(|_| name.as_str() != Some("prefix") && !written.contains(operand))?;
+        example.get_or_init(|| (operand.clone(), stored));
+        Some(Value::list([name.clone(), stored.clone()]))
+    });
+    let (operand, stored) = example.get()?;
+    let advice = format!(
+        "the history is valid only if the {operand} of a predicate is the value {stored}. If the store converts it so, record them alike; \
+         if not, pass --literal"
+    );
+    is_valid(&other).then_some(Doubt { other, advice })
+}
+
+/// The remainder of SQL and C has the sign of its value, and that of `mod` is never negative.
+pub(super) fn signed_remainders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+    let example = selected_values(history)?.into_iter().filter(|it| matches!(it, Value::Int(..0))).min()?;
+    let other = with_conditions(history, &|condition| {
+        let [name, Value::Int(modulus @ 1..), Value::Int(rest)] = condition else { return None };
+        let sign = Value::list([if *rest > 0 { ">" } else { "<" }.into(), 0.into()]);
+        let remainder = Value::list([name.clone(), (*modulus).into(), rest.rem_euclid(*modulus).into()]);
+        (name.as_str() == Some("mod") && *rest != 0).then(|| Value::list(["and".into(), remainder, sign]))
+    });
+    let advice = format!(
+        "the history is valid only if values such as {example} have negative remainders, as in SQL. If they should, write no negative values; \
+         if not, pass --literal"
+    );
+    is_valid(&other).then_some(Doubt { other, advice })
 }
 
 /// A list in which `new` has replaced the items, by their places. Any other value stays.

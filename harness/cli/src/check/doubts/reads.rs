@@ -113,7 +113,7 @@ fn class(c: char) -> char {
 }
 
 /// A value without what stores and drivers change: its type, padding and case, and the last digits of a fraction.
-fn loosely(value: &Value) -> String {
+pub(super) fn loosely(value: &Value) -> String {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned).trim().to_lowercase();
     match (&*text, text.parse::<f64>()) {
         ("true" | "t", _) => "1".to_owned(),

@@ -373,7 +373,13 @@ fn an_update_may_answer_its_version() {
         (true, false) => (it["output"], it["error"]) = (Json::Null, json!("NoNode")),
         _ => {}
     });
-    judges(Map("put-if-present"), write, "--status NoNode=not-found");
+    judges(Map("put-if-present"), &write, "--status NoNode=not-found --ignore-answers put-if-present");
+    for verdicts in super::twins(Map("put-if-present"), &write, "--status NoNode=not-found") {
+        assert!(
+            verdicts.iter().all(|it| it.as_ref().is_err_and(|why| why.contains("previous value"))),
+            "{verdicts:?}"
+        );
+    }
 }
 
 #[test]
@@ -403,8 +409,10 @@ fn a_constant_flag_of_writes_is_named_in_a_warning() {
 #[test]
 fn a_named_count_of_an_update_may_be_that_of_changed_rows() {
     let call = |(at, (f, input, output)): (i64, (&str, i64, Json))| json!({"f": f, "key": "a", "input": input, "output": output, "start": 2 * at, "end": 2 * at + 1});
-    let update = |value, count| ("put-if-present", value, json!({"affectedRows": count}));
-    let text =
-        super::lines((0..).zip([("put", 5, Json::Null), update(6, 1), update(6, 0)]).map(call).collect());
-    assert!(super::valid(&text, "").unwrap_err().contains("MySQL"));
+    for name in ["affectedRows", "count"] {
+        let update = |value, count| ("put-if-present", value, json!({name: count}));
+        let text =
+            super::lines((0..).zip([("put", 5, Json::Null), update(6, 1), update(6, 0)]).map(call).collect());
+        assert!(super::valid(&text, "").unwrap_err().contains("MySQL"));
+    }
 }

@@ -451,3 +451,44 @@ fn versions_and_counts_are_not_taken_for_texts_that_are_written() {
     };
     super::judges(super::Store::Map("del"), with_counts, "");
 }
+
+#[test]
+fn predicates_may_convert_their_operands_and_keep_the_sign_of_remainders() {
+    let rows = [(json!("a"), json!(1)), (json!("b"), json!(-3))];
+    for (predicate, advice) in [
+        (json!(["=", "1"]), "converts"),
+        (json!(["=", true]), "converts"),
+        (json!(["mod", 2, 1]), "negative remainders"),
+    ] {
+        let judged =
+            |selected: &[(Json, Json)]| valid(&rows_then(&rows, &json!(["rp", predicate, selected])), "");
+        assert!(judged(&rows[..1]).unwrap_err().contains(advice), "{predicate}");
+        assert_eq!(judged(&rows[1..]), Ok(Valid::No));
+    }
+}
+
+#[test]
+fn collations_may_ignore_padding_and_punctuation() {
+    let mut rows = Vec::from_iter((0..30).map(|it| (json!("z"), json!(it))));
+    rows.extend([(json!("user_x"), json!(1)), (json!("users"), json!(2)), (json!("userx"), json!(3))]);
+    for (step, advice) in [
+        (json!(["scan", {"limit": 1}, [["users", 2]]]), "punctuation"),
+        (json!(["r", "users ", 2]), "trailing spaces"),
+    ] {
+        assert!(
+            valid(&rows_then(&rows, &step), "--model ordered-map --initial null")
+                .unwrap_err()
+                .contains(advice),
+            "{step}"
+        );
+    }
+}
+
+#[test]
+fn a_counter_that_answers_its_sums_may_be_missing_at_first() {
+    let table = |first: i64| format!("f,input,output,start,end\nread,,,0,1\nadd-and-get,2,{first},2,3\n");
+    assert_eq!(
+        [2, 3].map(|it| valid(&table(it), "--model counter --absent 0")),
+        [Ok(Valid::Yes), Ok(Valid::No)]
+    );
+}

@@ -166,10 +166,10 @@ pub(super) fn blurred(history: &History, clock_error: Duration) -> Option<String
         && !is_of_jepsen(history)
         && history.ops().next_back().is_some_and(|op| is_date(op.start) && is_date(history.op(0).start))
     {
-        return Some("--clock-error needs the unit of the times, which look like dates but are read as nanoseconds; name it, as with --field time=time_ms, or --field start=start_us --field end=end_us".to_owned());
+        return Some("--clock-error needs the unit of the times, which look like dates but are read as nanoseconds; name it, as with --field NAME=time_ms, or --field NAME=start_us --field NAME=end_us".to_owned());
     }
     if has_clock_error && history.len() >= HABIT_MIN && may_have_greater_unit(history, clock_error) {
-        return Some("the times are read as nanoseconds, so --clock-error spans whole operations; name their unit, as with --field time=time_ns or =time_ms, or --field start=start_us --field end=end_us".to_owned());
+        return Some("the times are read as nanoseconds, so --clock-error spans whole operations; name their unit, as with --field NAME=time_ns or =time_ms, or --field NAME=start_us --field NAME=end_us".to_owned());
     }
     let instants = || HashSet::<_>::from_iter(history.ops().flat_map(|op| [op.start, op.end])).len();
     let is_widened = || has_clock_error && 10 * instants() < history.len();

@@ -146,7 +146,10 @@ pub(super) fn settle(
         return Ok(None);
     }
     // A counter or set that is missing has that value.
-    if given.is_some() && !has_rows(known) && ["add", "increment", "decrement"].iter().any(|f| known.has(f)) {
+    if given.is_some()
+        && !has_rows(known)
+        && ["add", "increment", "decrement", "add-and-get"].iter().any(|f| known.has(f))
+    {
         let was_exported = |op: &Op<'_>| {
             history.meta(op.index as usize).is_some_and(|meta| meta.error.as_deref() == Some(MISSED))
         };

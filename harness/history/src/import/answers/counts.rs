@@ -30,7 +30,9 @@ pub(super) fn settle(history: &mut History, notation: &Notation) {
         // A document with a `count` may be the value that was found.
         let names_rows = |name: String| name.to_lowercase().contains("row") || name == "changes";
         let is_of_rows = matches!(op.output.as_map(), Some([(name, _)]) if names_rows(name.as_map_key()));
-        let count = count.or(count_in(op.output).as_int().filter(|_| is_of_rows))?;
+        let count = count.or(count_in(op.output)
+            .as_int()
+            .filter(|_| is_of_rows || is_update(op.f) && op.output.as_map().is_some()))?;
         // The 0 of an update may count changed rows, which is asked later.
         matches!(count, 0..=1).then_some(if is_update(op.f) {
             Value::Int(count)

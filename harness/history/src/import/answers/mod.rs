@@ -66,7 +66,7 @@ pub(super) fn settle(
     warnings.extend(deletes::settle(history, &known, notation)?);
     probes::settle_takes(history, &known, notation)?;
     let declined = refused + found.declined + declined::settle(history, &known, notation)?;
-    updates::settle(history)?;
+    updates::settle(history, notation)?;
     if declined > 0 {
         warnings.push(format!(
             "{declined} operations returned `false` or an equivalent: they are treated as having no effect"

@@ -13,7 +13,7 @@ const BLIND: [&str; 6] = ["write", "insert", "enqueue", "acquire", "release", "t
 /// Those that may answer a sum, a length or a flag.
 const COUNTING: [&str; 4] = ["append", "increment", "decrement", "add"];
 /// More different answers than these are no codes.
-pub(super) const CODES_MAX: usize = 6;
+const CODES_MAX: usize = 6;
 /// What Memcached answers to a write without effect.
 const NOT_STORED: &str = "not_stored";
 /// The status of a change that answers the previous value, and had none.

@@ -3,17 +3,18 @@
 use rustc_hash::FxHashSet;
 
 use super::deletes::count_in;
-use super::statuses::CODES_MAX;
 use super::{took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::is_update;
+use crate::notation::Notation;
 use crate::reply::{UNMATCHED, was_found};
-use crate::{History, Op, Outcome, Value};
+use crate::{History, Op, Outcome, Value, plain_name};
 
-const UNCLEAR: &str = "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found";
+const UNCLEAR: &str = "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found; if it is \
+     the version that was made, pass --ignore-answers with this function; if it is the previous value, record a `cas` from that value";
 
 /// Makes a transaction of each that may have succeeded, and a read of each refusal.
-pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
+pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
     let updates = || history.ops_of(|f| is_update(&history.functions()[usize::from(f)]));
     let is_blank = |op: &Op<'_>| {
         op.output.is_nil() || op.output.as_list() == Some(&[]) || op.output.as_map() == Some(&[])
@@ -25,12 +26,8 @@ pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
     let is_unmatched = |op: &Op<'_>| {
         history.meta(op.index as usize).is_some_and(|it| it.error.as_deref() == Some(UNMATCHED))
     };
-    // Where refusals have another form, numbers that vary more than codes are the versions that were made.
-    let are_versions = updates().any(|op| is_unmatched(&op) || *op.output == Value::Bool(false))
-        && said().all(|op| matches!(op.output, Value::Int(1..) | Value::Bool(false)))
-        && FxHashSet::from_iter(said().map(|op| op.output)).len() > CODES_MAX;
-    let flag = |op: &Op<'_>| {
-        if op.output == op.input && !are_flags || are_versions && op.output.as_int().is_some() {
+    let said_flag = |op: &Op<'_>| {
+        if op.output == op.input && !are_flags {
             Some(true)
         } else if op.output.as_list().is_some() {
             is_row_of(op.output, op.input).then_some(true)
@@ -38,6 +35,8 @@ pub(super) fn settle(history: &mut History) -> Result<(), ImportError> {
             took_effect(count_in(op.output))
         }
     };
+    let is_ignored = |op: &Op<'_>| notation.unanswering.iter().any(|it| plain_name(it) == plain_name(op.f));
+    let flag = |op: &Op<'_>| said_flag(op).or_else(|| is_ignored(op).then_some(true));
     let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
     let has_found = |op: &Op<'_>| match op.outcome {
         Outcome::Info => Ok(Some(true)),

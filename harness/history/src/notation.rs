@@ -26,6 +26,8 @@ pub struct Notation {
     pub(crate) keeps_spelling: bool,
     /// Whether all keys of tables are texts.
     pub(crate) keeps_keys: bool,
+    /// Whether an update may be refused because its row has that value already.
+    pub(crate) counts_changed_rows: bool,
     /// The functions whose answers mean nothing.
     pub(crate) unanswering: Vec<String>,
 }
@@ -38,6 +40,7 @@ pub(crate) static USUAL: Notation = Notation {
     initial: Value::Nil,
     keeps_spelling: false,
     keeps_keys: false,
+    counts_changed_rows: false,
     unanswering: Vec::new(),
 };
 
@@ -111,6 +114,12 @@ impl Notation {
     #[must_use]
     pub fn keeping_keys(&self) -> Notation {
         Notation { keeps_keys: true, ..self.clone() }
+    }
+
+    /// The same, but a refused update tells nothing if its row may have had that value.
+    #[must_use]
+    pub fn counting_changed_rows(&self) -> Notation {
+        Notation { counts_changed_rows: true, ..self.clone() }
     }
 
     /// The same, but it infers no value for a missing row, so that an export has the verdicts of its source.

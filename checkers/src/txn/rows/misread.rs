@@ -78,7 +78,7 @@ fn empty_range(entries: &[Entry<'_>]) -> Option<String> {
         Ordering::Greater => true,
     })?;
     Some(format!(
-        "operation #{index} asks for {range}, and no key can be one of them. A range is [from, to) with the lower bound first, and \
+        "operation #{index} asks for {range}, and no key can be one of them. A range is [from, to) with the lower bound first, by bytes or numbers, and \
          null for no bound; for others write a map such as {{\"from\": 1, \"through\": 9, \"reverse\": true}}"
     ))
 }

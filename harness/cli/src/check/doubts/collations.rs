@@ -4,10 +4,10 @@ use std::cell::OnceCell;
 use std::collections::{HashMap, HashSet};
 
 use squall_history::internal::with_values;
-use squall_history::{History, Op, Value};
+use squall_history::{History, Op, Outcome, Value};
 
 use super::conventions::{is_ranged, steps};
-use super::reads::loosely;
+use super::reads::{loosely, without};
 use super::{Doubt, HABIT_MIN, SYSTEMATIC};
 
 fn all_steps(history: &History) -> impl Iterator<Item = (&str, &Value, &Value)> {
@@ -81,15 +81,52 @@ pub(super) fn other_orders(history: &History, is_valid: impl Fn(&History) -> boo
     ];
     let (keys, has_ranges) =
         (HashSet::<&Value>::from_iter(all_steps(history).map(|step| step.1)), has_ranges(history));
+    let values = selected_values(history).unwrap_or_default();
     ways.into_iter().find_map(|(how, convert)| {
-        let example = keys.iter().copied().filter(|key| convert(key) != **key).min()?;
-        (has_ranges || HashSet::<_>::from_iter(keys.iter().copied().map(convert)).len() < keys.len()).then_some(())?;
-        let other = with_values(history, |op| Some(with_keys(op, convert)));
-        let advice = format!(
-            "the history is valid only if keys such as {example} are compared {how}. If they should be, record keys and bounds in that form, \
-             in JSON lines; if not, pass --literal"
-        );
-        is_valid(&other).then_some(Doubt { other, advice })
+        let changed = |all: &HashSet<&Value>| all.iter().copied().filter(|it| convert(it) != **it).min().cloned();
+        let are_shared = || HashSet::<_>::from_iter(keys.iter().copied().map(convert)).len() < keys.len();
+        let of_keys = |history: &History| with_values(history, |op| Some(with_keys(op, convert)));
+        let (key, value) = (changed(&keys).filter(|_| has_ranges || are_shared()), changed(&values));
+        let ask = |what: &str, example: &Value, other: History| {
+            let advice = format!(
+                "the history is valid only if {what} such as {example} are compared {how}. If they should be, record them and the bounds in \
+                 that form, in JSON lines; if not, pass --literal"
+            );
+            is_valid(&other).then_some(Doubt { other, advice })
+        };
+        let by_keys = key.as_ref().and_then(|key| ask("keys", key, of_keys(history)));
+        by_keys.or_else(|| {
+            let (value, other) = value.map(|it| (it, with_held(history, convert)))?;
+            ask("values", &value, other.clone()).or_else(|| key.and_then(|_| ask("keys and values", &value, of_keys(&other))))
+        })
+    })
+}
+
+/// The history with converted values and operands.
+fn with_held(history: &History, convert: Convert) -> History {
+    let in_parts = |whole: &Value| match whole.as_map() {
+        Some(parts) => Value::map(parts.iter().map(|(name, part)| (name.clone(), convert(part))).collect()),
+        None => each(whole, |_, row| each(row, |at, it| if at == 1 { convert(it) } else { it.clone() })),
+    };
+    let held = |f: &str, value: &Value| match f {
+        "cas" => each(value, |_, it| convert(it)),
+        "delete" | "scan" | "rp" | "delete-range" => in_parts(value),
+        _ => convert(value),
+    };
+    let step = |_, step: &Value| {
+        let f = step.as_list().and_then(|it| it.first()?.as_str()).unwrap_or_default();
+        each(step, |at, part| if at == 2 { held(f, part) } else { part.clone() })
+    };
+    let other = with_values(history, |op| {
+        let [input, output] =
+            [op.input, op.output].map(|it| if op.f == "txn" { each(it, step) } else { held(op.f, it) });
+        Some([op.key.clone(), if is_ranged(op.f) { op.input.clone() } else { input }, output])
+    });
+    with_conditions(&other, &|condition| match condition {
+        [name, operand] if name.as_str() != Some("prefix") => {
+            Some(Value::list([name.clone(), convert(operand)]))
+        }
+        _ => None,
     })
 }
 
@@ -142,6 +179,25 @@ pub(super) fn converted_operands(history: &History, is_valid: impl Fn(&History) 
     is_valid(&other).then_some(Doubt { other, advice })
 }
 
+/// `mod` selects only integers, but SQL may first round a fraction.
+pub(super) fn rounded_remainders(history: &History) -> Option<Doubt> {
+    fn has_mod(predicate: &Value) -> bool {
+        predicate.as_list().unwrap_or_default().iter().any(|it| it.as_str() == Some("mod") || has_mod(it))
+    }
+    let example = selected_values(history)?.into_iter().filter(|it| it.as_float().is_some()).min()?;
+    let selects = || {
+        history.ops().filter(|op| {
+            op.outcome == Outcome::Ok && steps(op).iter().any(|it| it.0 == "rp" && has_mod(it.1))
+        })
+    };
+    let advice = format!(
+        "the history is invalid only if remainders such as that of operation #{} select no fraction, such as {example}. If the store rounds \
+         them, write only integers; if not, pass --literal",
+        selects().next()?.index
+    );
+    Some(Doubt { other: without(history, selects()), advice })
+}
+
 /// The remainder of SQL and C has the sign of its value, and that of `mod` is never negative.
 pub(super) fn signed_remainders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
     let example = selected_values(history)?.into_iter().filter(|it| matches!(it, Value::Int(..0))).min()?;
@@ -189,9 +245,22 @@ fn in_range(range: &Value, convert: Convert) -> Value {
     let part = |(name, part): &(Value, Value)| {
         (name.clone(), if name.as_str() == Some("limit") { part.clone() } else { convert(part) })
     };
-    match range.as_map() {
+    let range = match range.as_map() {
         Some(parts) => Value::map(parts.iter().map(part).collect()),
         None => each(&convert(range), |at, it| if at < 2 { convert(it) } else { it.clone() }),
+    };
+    let bound = |names: [&str; 2], at: usize| {
+        let named = range
+            .as_map()
+            .unwrap_or_default()
+            .iter()
+            .find(|it| it.0.as_str().is_some_and(|name| names.contains(&name)));
+        named.map(|it| &it.1).or_else(|| range.as_list()?.get(at)).filter(|it| !it.is_nil())
+    };
+    match (bound(["from", "after"], 0), bound(["to", "through"], 1)) {
+        // Bounds that were drawn in the order of their bytes may hold no key in another.
+        (Some(lower), Some(upper)) if lower > upper => Value::list([lower.clone(), lower.clone()]),
+        _ => range,
     }
 }
 

@@ -28,7 +28,7 @@ impl<'a> Scan<'a> {
         keys_of(self.rows)
     }
 
-    fn part(&self, wanted: &str) -> Option<&'a Value> {
+    pub(super) fn part(&self, wanted: &str) -> Option<&'a Value> {
         let place = ["from", "to"].iter().position(|it| *it == wanted);
         match (self.range.as_map(), self.range.as_list()) {
             _ if self.is_predicate => part_of_predicate(self.range, wanted),
@@ -69,11 +69,18 @@ impl<'a> Scan<'a> {
         })
     }
 
+    /// Its keys from the least on, if it has promised an order.
+    pub(super) fn ascending(&self) -> Vec<&'a Value> {
+        let mut keys =
+            Vec::from_iter(self.keys().filter(|_| self.rows.as_list().is_some() && !self.is_predicate));
+        if self.part("reverse") == Some(&Value::Bool(true)) {
+            keys.reverse();
+        }
+        keys
+    }
+
     fn is_out_of_order(&self) -> bool {
-        let is_reverse = self.part("reverse") == Some(&Value::Bool(true));
-        self.rows.as_list().is_some()
-            && !self.is_predicate
-            && !self.keys().is_sorted_by(|a, b| if is_reverse { a >= b } else { a <= b })
+        !self.ascending().is_sorted()
     }
 }
 

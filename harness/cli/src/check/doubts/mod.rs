@@ -8,6 +8,7 @@ mod errors;
 mod form_tests;
 mod leftovers;
 mod missing;
+mod own_order;
 mod ranges;
 mod reads;
 #[cfg(test)]
@@ -146,11 +147,17 @@ pub(super) fn settle(
         (true, &conventions::other_order),
         (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
         (true, &|history| conventions::other_bounds(history, is_valid)),
+        (true, &conventions::patterns),
         (true, &|history| collations::without_case(history).filter(|it| is_valid(&it.other))),
         (true, &|history| collations::other_orders(history, is_valid)),
+        (true, &|history| {
+            collations::without_case(&with_upper_bounds(history)?).filter(|it| is_valid(&it.other))
+        }),
+        (true, &|history| collations::other_orders(&with_upper_bounds(history)?, is_valid)),
         (true, &|history| collations::converted_operands(history, is_valid)),
         (true, &|history| collations::signed_remainders(history, is_valid)),
-        (true, &conventions::patterns),
+        (true, &collations::rounded_remainders),
+        (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &own_order::of_keys),
         (true, &conventions::other_keys),
         (true, &conventions::unrelated_bounds),
         (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &|history| {
@@ -188,10 +195,13 @@ pub(super) fn settle(
         _ => &[],
     };
     let differs = |doubt: &Doubt| case.run(by, &doubt.other).is_ok_and(|other| !agree(&other, verdict));
-    // A file may have several unclear answers, so each doubt is tried alone and on top of the earlier ones.
+    // A file may have several unclear answers, so each doubt is tried alone and on top of the earlier ones. Some are only raised if they
+    // explain all that is left, so a violation gets a second round, on top of all.
     let mut so_far: Option<History> = None;
-    for (_, find) in finders.iter().filter(|(applies, _)| *applies) {
-        let (alone, together) = (find(history), so_far.as_ref().and_then(find));
+    let all = || finders.iter().filter(|(applies, _)| *applies).map(|it| it.1);
+    let again = all().filter(|_| valid == Valid::No).map(|find| (find, false));
+    for (find, is_first) in all().map(|find| (find, true)).chain(again) {
+        let (alone, together) = (is_first.then(|| find(history)).flatten(), so_far.as_ref().and_then(find));
         let doubt = alone.iter().chain(&together).find(|doubt| differs(doubt));
         if doubt.is_none() && case.budget.is_stopped() {
             return Ok(false);
@@ -199,7 +209,7 @@ pub(super) fn settle(
         if let Some(doubt) = doubt {
             return Err(doubt.advice.clone());
         }
-        so_far = together.map(|it| it.other).or(so_far).or(alone.map(|it| it.other));
+        so_far = together.filter(|_| is_first).map(|it| it.other).or(so_far).or(alone.map(|it| it.other));
     }
     Ok(true)
 }

@@ -274,7 +274,7 @@ fn an_update_that_changes_nothing_may_count_no_row() {
             "f|key|input|output|start|end\nput|a|1||0|1\nput-if-present|a|0|1|2|3\nput-if-present|a|{second}|0|4|5\n"
         )
     };
-    assert!(super::valid(&table(0), "").unwrap_err().contains("matched rows"));
+    assert!(super::valid(&table(0), "").unwrap_err().contains("MySQL"));
     assert_eq!(super::valid(&table(9), ""), Ok(super::Valid::No));
 }
 
@@ -409,10 +409,31 @@ fn a_constant_flag_of_writes_is_named_in_a_warning() {
 #[test]
 fn a_named_count_of_an_update_may_be_that_of_changed_rows() {
     let call = |(at, (f, input, output)): (i64, (&str, i64, Json))| json!({"f": f, "key": "a", "input": input, "output": output, "start": 2 * at, "end": 2 * at + 1});
-    for name in ["affectedRows", "count"] {
-        let update = |value, count| ("put-if-present", value, json!({name: count}));
+    let forms: [fn(i64) -> Json; 3] =
+        [|it| json!({"affectedRows": it}), |it| json!({"count": it}), |it| json!(it > 0)];
+    for form in forms {
+        let update = |value, count| ("put-if-present", value, form(count));
         let text =
             super::lines((0..).zip([("put", 5, Json::Null), update(6, 1), update(6, 0)]).map(call).collect());
         assert!(super::valid(&text, "").unwrap_err().contains("MySQL"));
+    }
+}
+
+#[test]
+fn an_ignored_answer_of_an_update_is_no_success_if_it_may_be_a_code() {
+    let codes: [fn(&Json) -> Json; 4] =
+        [|_| json!(-1), |_| json!(404), |_| json!("NoNode"), |id| json!(format!("NoNode (request {id})"))];
+    for code in codes {
+        let write = each(|it| {
+            if it["f"] == "put-if-present" {
+                it["output"] = if it["output"] == true { it["start"].clone() } else { code(&it["start"]) };
+            }
+        });
+        for verdicts in super::twins(Map("put-if-present"), write, "--ignore-answers put-if-present") {
+            assert!(
+                verdicts.iter().all(|it| it.as_ref().is_err_and(|why| why.contains("=not-found"))),
+                "{verdicts:?}"
+            );
+        }
     }
 }

@@ -492,3 +492,45 @@ fn a_counter_that_answers_its_sums_may_be_missing_at_first() {
         [Ok(Valid::Yes), Ok(Valid::No)]
     );
 }
+
+#[test]
+fn inclusive_bounds_are_asked_about_beside_leftovers_and_collations() {
+    let filler = Vec::from_iter((0..30).map(|it| (json!("z"), json!(it))));
+    let rows = [&filler[..], &[(json!("a"), json!(1)), (json!("B"), json!(2))]].concat();
+    let scan = |range: [&str; 2], rows: Json| json!(["scan", range, rows]);
+    let judged = |text: String| valid(&text, "--model ordered-map").unwrap_err();
+    assert!(judged(rows_then(&rows, &scan(["aa", "b"], json!([["B", 2]])))).contains("without case"));
+    let early = json!({"f": "get", "key": "y", "output": 9, "start": 0, "end": 0});
+    assert!(
+        judged(format!("{early}\n{}", rows_then(&rows, &scan(["A", "B"], json!([["B", 2]])))))
+            .contains("upper bounds")
+    );
+}
+
+#[test]
+fn scans_of_one_row_may_show_another_order_unless_they_contradict_each_other() {
+    let mut rows = vec![(json!("9.5"), json!(1)); 30];
+    rows.push((json!("20.5"), json!(1)));
+    let first = |from: &str, key: &str| json!(["scan", {"from": from, "limit": 1}, [[key, 1]]]);
+    let text = rows_then(&rows, &first("9.6", "20.5"));
+    assert!(valid(&text, "").unwrap_err().contains("fit one order"));
+    let more =
+        json!({"f": "txn", "value": [first("20.5", "9.5"), first("9.5", "9.6")], "start": 90, "end": 91});
+    let added = json!({"f": "txn", "value": [["w", "9.6", 1]], "start": 88, "end": 89});
+    assert_eq!(valid(&format!("{text}{added}\n{more}\n"), ""), Ok(Valid::No));
+}
+
+#[test]
+fn predicates_may_collate_convert_or_round_their_values() {
+    for (value, predicate, advice) in [
+        (json!("élodie"), json!(["<", "g"]), "accents"),
+        (json!("new "), json!(["=", "new"]), "trailing spaces"),
+        (json!(100), json!(["<", 20]), "as texts"),
+        (json!(0.5), json!(["mod", 2, 0]), "rounds"),
+    ] {
+        let text =
+            rows_then(&vec![(json!("a"), value.clone()); 30], &json!(["rp", predicate, [["a", value]]]));
+        assert!(valid(&text, "").unwrap_err().contains(advice), "{predicate}");
+        assert_eq!(valid(&text, "--literal"), Ok(Valid::No));
+    }
+}

@@ -70,8 +70,8 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
         offer(EITHER, Some(renames.notation.keeping_keys()), has_more_keys, advice);
     }
     if clues.has_idle_updates {
-        let advice = "if an update answers the number of changed rows, as in MySQL, record that of matched rows; if not, pass --literal";
-        offer(VIOLATION, renames.notation.with_status("0", "fail"), |_, _| true, advice.to_owned());
+        let advice = "if an update answers whether it has changed its row, as in MySQL, record whether it has matched one; if not, pass --literal";
+        offer(VIOLATION, Some(renames.notation.counting_changed_rows()), |_, _| true, advice.to_owned());
     }
     for (_, word, what) in [
         (clues.has_blank_errors && clues.omits_errors, "", "the error \"\""),

@@ -1,9 +1,9 @@
 //! Writes that only replace a row, as SQL's `UPDATE`. A success has found a row, and a refusal has found none.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::deletes::count_in;
-use super::{took_effect, unclear};
+use super::{Functions, took_effect, unclear, written};
 use crate::import::ImportError;
 use crate::names::is_update;
 use crate::notation::Notation;
@@ -36,7 +36,17 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         }
     };
     let is_ignored = |op: &Op<'_>| notation.unanswering.iter().any(|it| plain_name(it) == plain_name(op.f));
-    let flag = |op: &Op<'_>| said_flag(op).or_else(|| is_ignored(op).then_some(true));
+    let mut counts = FxHashMap::<&Value, usize>::default();
+    said().filter(is_ignored).for_each(|op| *counts.entry(op.output).or_default() += 1);
+    let forms = counts
+        .keys()
+        .filter(|it| took_effect(it).is_none())
+        .map(|it| it.to_string().replace(char::is_numeric, ""));
+    let are_alike = FxHashSet::from_iter(forms).len() == 1;
+    let flag = |op: &Op<'_>| {
+        said_flag(op)
+            .or_else(|| (is_ignored(op) && is_version(op.output, &counts, are_alike)).then_some(true))
+    };
     let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
     let has_found = |op: &Op<'_>| match op.outcome {
         Outcome::Info => Ok(Some(true)),
@@ -47,10 +57,20 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
     };
     let found =
         Result::<Vec<_>, _>::from_iter(updates().map(|op| has_found(&op).map(|it| (op.index as usize, it))))?;
-    let is_zero = |op: &Op<'_>| *op.output == Value::Int(0);
-    let zeros = FxHashSet::from_iter(updates().filter(is_zero).map(|op| (op.key, op.input)));
-    history.clues.has_idle_updates =
-        !zeros.is_empty() && history.ops().any(|op| !is_zero(&op) && zeros.contains(&(op.key, op.input)));
+    let is_refused = |op: &Op<'_>| {
+        op.outcome == Outcome::Ok
+            && matches!(op.output, Value::Int(0) | Value::Bool(false))
+            && is_update(op.f)
+    };
+    let refused = Vec::from_iter(updates().filter(is_refused));
+    let known = Functions::of(history);
+    let others = history.ops().take_while(|_| !refused.is_empty()).filter(|op| !is_refused(op));
+    let initial = notation.initial.as_map().unwrap_or_default().iter().map(|(key, value)| (key, value));
+    let held = FxHashSet::from_iter(others.flat_map(|op| written(&op, &known)).chain(initial));
+    let idle = FxHashSet::from_iter(
+        refused.iter().filter(|op| held.contains(&(op.key, op.input))).map(|op| op.index as usize),
+    );
+    history.clues.has_idle_updates = !idle.is_empty();
     for (index, has_found) in found {
         let op = history.op(index);
         let step = |name: &str, value: Value| Value::list([name.into(), op.key.clone(), value]);
@@ -61,6 +81,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
                 history.set_key(index, Value::Nil);
                 history.set_values(index as u32, steps);
             }
+            Some(false) if notation.counts_changed_rows && idle.contains(&index) => history.set_failed(index),
             Some(false) => {
                 history.set_answered(index, Value::Nil);
                 history.set_read(index, Value::Nil);
@@ -74,4 +95,17 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
 fn is_row_of(answer: &Value, written: &Value) -> bool {
     answer == written && took_effect(written) != Some(false)
         || matches!(answer.as_list(), Some([only]) if is_row_of(only, written))
+}
+
+/// Whether an answer cannot be the code of a refusal. `counts` says how often each answer is given, and `are_alike` whether all differ only in digits.
+fn is_version(answer: &Value, counts: &FxHashMap<&Value, usize>, are_alike: bool) -> bool {
+    match answer {
+        Value::Int(400..600) => {
+            // Versions of several keys repeat, but no more than the numbers around them.
+            let others = counts.iter().filter(|it| matches!(it.0, Value::Int(300..400 | 600..)));
+            others.map(|it| it.1).max().is_some_and(|most| counts.get(answer) <= Some(most))
+        }
+        Value::Int(number) => *number > 0,
+        _ => are_alike && counts.get(answer) == Some(&1),
+    }
 }

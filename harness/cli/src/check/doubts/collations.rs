@@ -4,11 +4,20 @@ use std::cell::OnceCell;
 use std::collections::{HashMap, HashSet};
 
 use squall_history::internal::with_values;
-use squall_history::{History, Op, Outcome, Value};
+use squall_history::{History, Op, Value};
 
-use super::conventions::{is_ranged, steps};
+use super::conventions::{is_ranged, scans, steps};
 use super::reads::{loosely, without};
 use super::{Doubt, HABIT_MIN, SYSTEMATIC};
+
+/// The first way to compare in which the history is valid.
+pub(super) fn fitting(history: &History, is_valid: impl Fn(&History) -> bool + Copy) -> Option<Doubt> {
+    without_case(history)
+        .filter(|it| is_valid(&it.other))
+        .or_else(|| converted_operands(history, is_valid))
+        .or_else(|| signed_remainders(history, is_valid))
+        .or_else(|| other_orders(history, is_valid))
+}
 
 fn all_steps(history: &History) -> impl Iterator<Item = (&str, &Value, &Value)> {
     history.ops().flat_map(|op| steps(&op))
@@ -30,7 +39,7 @@ fn lower(value: &Value) -> Value {
 }
 
 /// The collations of SQL ignore case, which shows in rows that two keys share, and in bounds, limits and predicates.
-pub(super) fn without_case(history: &History) -> Option<Doubt> {
+fn without_case(history: &History) -> Option<Doubt> {
     let mut compared = HashSet::<&Value>::from_iter(all_steps(history).map(|step| step.1));
     let are_shared = history.len() >= HABIT_MIN
         && HashSet::<_>::from_iter(compared.iter().copied().map(lower)).len() < compared.len();
@@ -52,7 +61,7 @@ pub(super) fn without_case(history: &History) -> Option<Doubt> {
 type Convert = fn(&Value) -> Value;
 
 /// What locales compare first: the digits, and the small Latin letters without their accents.
-fn letters(text: &str) -> String {
+pub(super) fn letters(text: &str) -> String {
     const ALIKE: [&str; 8] = ["aàáâãäå", "cç", "eèéêë", "iìíîï", "nñ", "oòóôõöø", "uùúûü", "yýÿ"];
     let plain =
         |c: char| ALIKE.iter().find(|it| it.contains(c)).and_then(|it| it.chars().next()).unwrap_or(c);
@@ -65,13 +74,14 @@ fn in_text(key: &Value, new: fn(&str) -> String) -> Value {
 
 /// Keys that are recorded as numbers may be texts in the store or the reverse, and collations ignore padding or punctuation. Scans with a
 /// limit often look sorted either way.
-pub(super) fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
     (history.len() >= HABIT_MIN).then_some(())?;
     let ways: [(&str, Convert); _] = [
         ("as numbers", |key| {
             key.as_str().and_then(|it| it.parse().ok()).map_or_else(|| key.clone(), Value::Int)
         }),
         ("as texts", |key| key.as_int().map_or_else(|| key.clone(), |it| Value::str(it.to_string()))),
+        ("without the case of ASCII letters", |key| in_text(key, str::to_ascii_lowercase)),
         ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
         ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
         ("without case, accents and punctuation", |key| in_text(key, letters)),
@@ -94,7 +104,12 @@ pub(super) fn other_orders(history: &History, is_valid: impl Fn(&History) -> boo
             );
             is_valid(&other).then_some(Doubt { other, advice })
         };
-        let by_keys = key.as_ref().and_then(|key| ask("keys", key, of_keys(history)));
+        // If reads show that two keys share a row, the scans may follow further rules.
+        let shows_shared_rows = |key: &Value| {
+            let unscanned = are_shared().then(|| without(history, scans(history).map(|it| it.op)))?;
+            (has_ranges && !is_valid(&unscanned)).then(|| ask("keys", key, of_keys(&unscanned)))?
+        };
+        let by_keys = key.as_ref().and_then(|key| ask("keys", key, of_keys(history)).or_else(|| shows_shared_rows(key)));
         by_keys.or_else(|| {
             let (value, other) = value.map(|it| (it, with_held(history, convert)))?;
             ask("values", &value, other.clone()).or_else(|| key.and_then(|_| ask("keys and values", &value, of_keys(&other))))
@@ -159,7 +174,7 @@ fn selected_values(history: &History) -> Option<HashSet<&Value>> {
 }
 
 /// SQL converts a parameter to the type of its column, so that "1" and true select 1.
-pub(super) fn converted_operands(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+fn converted_operands(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
     let written = selected_values(history)?;
     let alike = HashMap::<String, &Value>::from_iter(written.iter().map(|it| (loosely(it), *it)));
     let example = OnceCell::new();
@@ -179,27 +194,8 @@ pub(super) fn converted_operands(history: &History, is_valid: impl Fn(&History) 
     is_valid(&other).then_some(Doubt { other, advice })
 }
 
-/// `mod` selects only integers, but SQL may first round a fraction.
-pub(super) fn rounded_remainders(history: &History) -> Option<Doubt> {
-    fn has_mod(predicate: &Value) -> bool {
-        predicate.as_list().unwrap_or_default().iter().any(|it| it.as_str() == Some("mod") || has_mod(it))
-    }
-    let example = selected_values(history)?.into_iter().filter(|it| it.as_float().is_some()).min()?;
-    let selects = || {
-        history.ops().filter(|op| {
-            op.outcome == Outcome::Ok && steps(op).iter().any(|it| it.0 == "rp" && has_mod(it.1))
-        })
-    };
-    let advice = format!(
-        "the history is invalid only if remainders such as that of operation #{} select no fraction, such as {example}. If the store rounds \
-         them, write only integers; if not, pass --literal",
-        selects().next()?.index
-    );
-    Some(Doubt { other: without(history, selects()), advice })
-}
-
 /// The remainder of SQL and C has the sign of its value, and that of `mod` is never negative.
-pub(super) fn signed_remainders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
+fn signed_remainders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
     let example = selected_values(history)?.into_iter().filter(|it| matches!(it, Value::Int(..0))).min()?;
     let other = with_conditions(history, &|condition| {
         let [name, Value::Int(modulus @ 1..), Value::Int(rest)] = condition else { return None };

@@ -18,7 +18,7 @@ pub(in crate::check) fn has_scans(history: &History) -> bool {
 /// A scan or a read of a predicate that has answered, alone or in a transaction.
 pub(super) struct Scan<'a> {
     pub(super) op: Op<'a>,
-    range: &'a Value,
+    pub(super) range: &'a Value,
     rows: &'a Value,
     is_predicate: bool,
 }
@@ -26,6 +26,13 @@ pub(super) struct Scan<'a> {
 impl<'a> Scan<'a> {
     pub(super) fn keys(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
         keys_of(self.rows)
+    }
+
+    /// The values of the rows of a predicate.
+    pub(super) fn selected(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let rows = if self.is_predicate { self.rows } else { &Value::Nil };
+        let listed = rows.as_list().unwrap_or_default().iter().filter_map(|row| Some(row.as_pair()?.1));
+        listed.chain(rows.as_map().unwrap_or_default().iter().map(|(_, value)| value))
     }
 
     pub(super) fn part(&self, wanted: &str) -> Option<&'a Value> {
@@ -153,7 +160,7 @@ pub(super) fn inclusive_bounds(history: &History) -> Option<Doubt> {
         other: with_upper_bounds(history)?,
         advice: format!(
             "the history is invalid only if ranges such as that of operation #{} exclude their upper bounds. If they should, pass \
-             --literal; if not, record them as {{\"from\": A, \"through\": B}}",
+             --literal; if not, record them as scans of {{\"from\": A, \"through\": B}}",
             example.index
         ),
     })

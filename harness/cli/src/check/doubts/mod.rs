@@ -8,7 +8,6 @@ mod errors;
 mod form_tests;
 mod leftovers;
 mod missing;
-mod own_order;
 mod ranges;
 mod reads;
 #[cfg(test)]
@@ -18,6 +17,7 @@ mod reply_tests;
 
 mod refusals;
 mod revisions;
+mod selection;
 mod strange;
 #[cfg(test)]
 mod tests;
@@ -139,6 +139,7 @@ pub(super) fn settle(
         (true, &ranges::keys_as_ranges),
         (has_errors(history), &reads::first_changes),
         (true, &reads::stored_nulls),
+        (!is_of_jepsen(history), &reads::nulls_in_steps),
         (case.format == Format::Csv, &ranges::keys_as_texts),
         (by.model() == "mutex", &arguments_as_flags),
         (is_versioned, &revisions::unversioned_misses),
@@ -148,16 +149,11 @@ pub(super) fn settle(
         (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
         (true, &|history| conventions::other_bounds(history, is_valid)),
         (true, &conventions::patterns),
-        (true, &|history| collations::without_case(history).filter(|it| is_valid(&it.other))),
-        (true, &|history| collations::other_orders(history, is_valid)),
+        (true, &|history| collations::fitting(history, is_valid)),
         (true, &|history| {
-            collations::without_case(&with_upper_bounds(history)?).filter(|it| is_valid(&it.other))
+            collations::fitting(&with_upper_bounds(history).filter(|it| !is_valid(it))?, is_valid)
         }),
-        (true, &|history| collations::other_orders(&with_upper_bounds(history)?, is_valid)),
-        (true, &|history| collations::converted_operands(history, is_valid)),
-        (true, &|history| collations::signed_remainders(history, is_valid)),
-        (true, &collations::rounded_remainders),
-        (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &own_order::of_keys),
+        (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &selection::by_other_rules),
         (true, &conventions::other_keys),
         (true, &conventions::unrelated_bounds),
         (!is_of_jepsen(history) && history.len() >= HABIT_MIN, &|history| {

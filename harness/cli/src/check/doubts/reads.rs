@@ -355,6 +355,50 @@ pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
     })
 }
 
+/// The same for the steps of transactions.
+pub(super) fn nulls_in_steps(history: &History) -> Option<Doubt> {
+    use super::conventions::steps;
+    let is_null =
+        |(f, _, value): &(&str, &Value, &Value)| matches!(*f, "w" | "write" | "insert") && value.is_nil();
+    let transactions = || history.ops().filter(|op| op.f == "txn");
+    let first = transactions().find(|op| steps(op).iter().any(is_null))?;
+    let all = || history.ops().flat_map(|op| steps(&op));
+    all().find(|step| matches!(step.0, "delete" | "scan" | "rp"))?;
+    let keys = HashSet::<&Value>::from_iter(
+        transactions().flat_map(|op| steps(&op)).filter(is_null).map(|step| step.1),
+    );
+    // The row is there and has no value, so nothing that looks at it is certain.
+    let is_unclear = |op: &Op<'_>| {
+        let looks = |(f, key, _): &(&str, &Value, &Value)| {
+            matches!(*f, "scan" | "rp" | "delete-range")
+                || matches!(*f, "delete" | "cas") && keys.contains(key)
+        };
+        op.outcome == Outcome::Ok && steps(op).iter().any(looks)
+    };
+    let certain = |op: &Op<'_>| {
+        let kept = |(f, key, value): (&str, &Value, &Value)| match f {
+            "w" | "write" | "insert" => Some(Value::list(["w".into(), key.clone(), value.clone()])),
+            "delete" | "delete-range" => Some(Value::list([f.into(), key.clone(), Value::Nil])),
+            "r" | "read" if op.outcome == Outcome::Ok => {
+                Some(Value::list(["r".into(), key.clone(), value.clone()]))
+            }
+            _ => None,
+        };
+        let steps = Value::list(Vec::from_iter(steps(op).into_iter().filter_map(kept)));
+        (op.f == "txn").then(|| Rewritten { f: "txn", key: Value::Nil, input: steps.clone(), output: steps })
+    };
+    Some(Doubt {
+        other: without(
+            &rewritten(history, certain),
+            history.ops().filter(|op| op.f != "txn" && is_unclear(op)),
+        ),
+        advice: format!(
+            "operation #{} writes null. If the store keeps that as a value, record another one; if not, a delete",
+            first.index
+        ),
+    })
+}
+
 pub(super) fn read_of_nothing(op: &Op<'_>) -> Rewritten {
     Rewritten { f: "read", key: op.key.clone(), input: Value::Nil, output: Value::Nil }
 }

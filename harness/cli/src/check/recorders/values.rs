@@ -408,9 +408,8 @@ fn rows_then(rows: &[(Json, Json)], step: &Json) -> String {
 
 #[test]
 fn a_limit_does_not_hide_that_keys_have_another_type() {
-    let forms: [(fn(i64) -> Json, [i64; 2], &str); 2] =
-        [(|it| json!(it.to_string()), [1, 2], "as numbers"), (|it| json!(it), [1, 10], "as texts")];
-    for (key, first, advice) in forms {
+    for (is_text, first, advice) in [(true, [1, 2], "as numbers"), (false, [1, 10], "as texts")] {
+        let key = |it: i64| if is_text { json!(it.to_string()) } else { json!(it) };
         let rows = Vec::from_iter((1..=30).map(|it| (key(it), json!(7))));
         let text = rows_then(&rows, &json!(["scan", {"limit": 2}, first.map(|it| json!([key(it), 7]))]));
         assert!(valid(&text, "").unwrap_err().contains(advice), "{advice}");
@@ -508,14 +507,13 @@ fn inclusive_bounds_are_asked_about_beside_leftovers_and_collations() {
 }
 
 #[test]
-fn scans_of_one_row_may_show_another_order_unless_they_contradict_each_other() {
+fn scans_of_one_row_may_show_another_order_unless_plain_keys_are_wrong_too() {
     let mut rows = vec![(json!("9.5"), json!(1)); 30];
     rows.push((json!("20.5"), json!(1)));
     let first = |from: &str, key: &str| json!(["scan", {"from": from, "limit": 1}, [[key, 1]]]);
     let text = rows_then(&rows, &first("9.6", "20.5"));
-    assert!(valid(&text, "").unwrap_err().contains("fit one order"));
-    let more =
-        json!({"f": "txn", "value": [first("20.5", "9.5"), first("9.5", "9.6")], "start": 90, "end": 91});
+    assert!(valid(&text, "").unwrap_err().contains("may follow from a collation"));
+    let more = json!({"f": "txn", "value": [first("9.6", "9.5")], "start": 90, "end": 91});
     let added = json!({"f": "txn", "value": [["w", "9.6", 1]], "start": 88, "end": 89});
     assert_eq!(valid(&format!("{text}{added}\n{more}\n"), ""), Ok(Valid::No));
 }
@@ -524,13 +522,51 @@ fn scans_of_one_row_may_show_another_order_unless_they_contradict_each_other() {
 fn predicates_may_collate_convert_or_round_their_values() {
     for (value, predicate, advice) in [
         (json!("élodie"), json!(["<", "g"]), "accents"),
-        (json!("new "), json!(["=", "new"]), "trailing spaces"),
+        (json!("new "), json!(["=", "new"]), "converts"),
         (json!(100), json!(["<", 20]), "as texts"),
-        (json!(0.5), json!(["mod", 2, 0]), "rounds"),
+        (json!(0.5), json!(["mod", 2, 0]), "conversion"),
     ] {
         let text =
             rows_then(&vec![(json!("a"), value.clone()); 30], &json!(["rp", predicate, [["a", value]]]));
         assert!(valid(&text, "").unwrap_err().contains(advice), "{predicate}");
         assert_eq!(valid(&text, "--literal"), Ok(Valid::No));
     }
+}
+
+#[test]
+fn rules_of_selection_are_asked_about_in_any_combination() {
+    let mut rows = vec![(json!("z"), json!(0)); 30];
+    rows.extend(
+        [("a", 1), ("b", -3), ("c", 5), ("10x", 7), ("é", 8), ("É", 9)]
+            .map(|(key, value)| (json!(key), json!(value))),
+    );
+    for step in [
+        json!(["rp", ["and", ["range", "a", "c"], ["mod", 2, 1]], [["a", 1], ["c", 5]]]),
+        json!(["scan", {"prefix": "10%"}, [["10x", 7]]]),
+        json!(["r", "A", 1]),
+    ] {
+        let text = rows_then(&rows, &step)
+            + &lines(vec![json!({"f": "get", "key": "é", "output": 8, "start": 90, "end": 91})]);
+        assert!(valid(&text, "--initial null").unwrap_err().contains("--literal"), "{step}");
+        assert_eq!(valid(&text, "--initial null --literal --model ordered-map"), Ok(Valid::No));
+    }
+}
+
+#[test]
+fn a_step_may_store_null() {
+    let text = |read: i64| {
+        rows_then(&[(json!(2), json!(5)), (json!(1), Json::Null)], &json!(["r", 2, read]))
+            + &lines(vec![
+                json!({"f": "txn", "value": [["delete", 1, {"found": true}]], "start": 90, "end": 91}),
+            ])
+    };
+    assert!(valid(&text(5), "--initial null").unwrap_err().contains("writes null"));
+    assert_eq!(valid(&text(6), "--initial null"), Ok(Valid::No));
+}
+
+#[test]
+fn a_delete_may_be_declined_because_of_its_version() {
+    let table = "f,key,input,output,version,start,end\nput,a,5,,,0,1\ndel,a,,false,7,2,3\nget,a,,5,,4,5\n";
+    assert!(valid(table, "").unwrap_err().contains("condition of a delete"));
+    assert_eq!(valid(table, "--ignore-field version"), Ok(Valid::No));
 }

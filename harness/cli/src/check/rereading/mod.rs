@@ -234,6 +234,7 @@ fn of_the_file<'a>(history: &History, format: Format, renames: &'a Renames) -> V
     fields::others(history, format, renames)
         .into_iter()
         .chain(skipped::others(history, renames))
+        .chain(versions::others(history, renames))
         .chain(times::others(history, renames))
         .collect()
 }

@@ -2,10 +2,10 @@
 
 use std::collections::HashSet;
 
-use squall_history::internal::{KEPT, clues, names_outage};
-use squall_history::{History, Op, Outcome, plain_name, usual_name};
+use squall_history::internal::{KEPT, clues, failed, names_outage};
+use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
-use super::Read;
+use super::{Other, Read, VIOLATION, at_most_one};
 use crate::args::Renames;
 use crate::check::doubts::{SYSTEMATIC, error, is_of_jepsen};
 
@@ -14,6 +14,39 @@ pub(super) fn fields(history: &History, renames: &Renames) -> Vec<String> {
         matches!(&*plain_name(name), "version" | "revision") && !renames.ignored_fields.contains(name)
     };
     clues(history).skipped.iter().filter(is_version).filter(|_| !is_of_jepsen(history)).cloned().collect()
+}
+
+/// The readings in which a delete or a `cas` says no because of its version. One that reads have too is more likely that of the store.
+pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'a>> {
+    let other = |name: String| {
+        let keeping = renames.with_notation(renames.notation.with_field(&name, KEPT)?);
+        let advice = format!(
+            "if its field `{name}` is the condition of a delete, record that as a `cas` to null from the value that was read with it; if not, \
+             pass --ignore-field {name}"
+        );
+        let histories = at_most_one(move |read| {
+            let history = read(&keeping, 0)?;
+            let versioned = || {
+                history
+                    .ops()
+                    .filter(|op| history.meta(op.index as usize).is_some_and(|it| it.more.contains_key(KEPT)))
+            };
+            let says_no =
+                |op: &Op<'_>| *op.output == Value::Bool(false) || op.output.as_str() == Some("mismatch");
+            let is = |op: &Op<'_>, names: &[&str]| {
+                usual_name(&plain_name(op.f)).is_some_and(|f| names.contains(&f))
+            };
+            let declined = Vec::from_iter(
+                versioned()
+                    .filter(|op| says_no(op) && is(op, &["delete", "cas"]))
+                    .map(|op| op.index as usize),
+            );
+            let is_of_store = name != "version" && versioned().any(|op| is(&op, &["read"]));
+            (!declined.is_empty() && !is_of_store).then(|| failed(&history, &declined))
+        });
+        Some(Other { doubts: VIOLATION, histories, advice })
+    };
+    fields(history, renames).into_iter().filter_map(other).collect()
 }
 
 /// Asks about a version that its changes cannot have made: refused ones have it too, or two writes of a row have the same.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use squall_history::{History, NEVER, Op, Outcome};
 
 use crate::linear::problem::Call;
@@ -21,10 +21,11 @@ struct Take {
 /// The elements that only one call adds.
 #[derive(Default)]
 pub(super) struct Elements {
-    is_stack: bool,
+    pub is_stack: bool,
     /// By the call that adds the element, and by the one that takes it.
     of_adder: FxHashMap<u32, Take>,
     of_taker: FxHashMap<u32, Take>,
+    adder_of_taker: FxHashMap<u32, u32>,
     /// The takes that a new element would block: in a queue those of elements still to come, in a stack those of the present ones.
     /// Each has its object first.
     by_end: BTreeSet<(u32, u32)>,
@@ -33,12 +34,6 @@ pub(super) struct Elements {
 
 fn adds(op: &Op<'_>) -> bool {
     matches!(op.f, "enqueue" | "push") && op.outcome != Outcome::Fail
-}
-
-/// Whether no element is added twice to one object.
-pub(super) fn are_unique(history: &History) -> bool {
-    let mut added = FxHashSet::default();
-    history.ops().filter(adds).all(|op| added.insert((op.key, op.input)))
 }
 
 impl Elements {
@@ -65,6 +60,7 @@ impl Elements {
                     let take = Take { object, process, call, invoked, completed };
                     all.of_adder.insert(adder, take);
                     all.of_taker.insert(call, take);
+                    all.adder_of_taker.insert(call, adder);
                     all.set(take, !all.is_stack);
                 }
                 None if are_known => {
@@ -94,6 +90,11 @@ impl Elements {
         } else if let Some(&take) = self.of_taker.get(&call).filter(|_| self.is_stack) {
             self.set(take, !is_done);
         }
+    }
+
+    /// The call that adds the element that this one adds or takes.
+    pub fn adder(&self, call: u32) -> Option<u32> {
+        self.of_adder.get(&call).map(|_| call).or_else(|| self.adder_of_taker.get(&call).copied())
     }
 
     pub fn would_block(&self, call: u32) -> bool {

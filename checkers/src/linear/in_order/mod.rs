@@ -4,6 +4,7 @@
 //! depth-first search of the whole history that remembers where it has been. It only decides, and explains nothing.
 
 mod elements;
+mod repairs;
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -18,18 +19,19 @@ use super::split::objects;
 use crate::models::{Collection, Effect, Model, Rule};
 use crate::txn::findings::Finding;
 use crate::txn::rows::has_order_of_processes;
-use crate::{Budget, Valid, Verdict};
-use elements::{Elements, are_unique};
+use crate::{Budget, Verdict};
+use elements::Elements;
+use repairs::{Repairs, Swap};
 
 /// The limit on work: a base, and so much for each operation.
 const WORK_MAX: (u64, u64) = (4_000_000, 2_000);
-/// That for a FIFO queue or a stack, before it is tried as a pool.
-const ORDERED_WORK_MAX: (u64, u64) = (200_000, 30);
+/// So much work without getting further is spent before a repair.
+const PATIENCE: u64 = 1_000;
 /// So many calls are looked at for a read that a change would spoil.
 const NEAR: usize = 128;
 
 pub(super) fn judge<M: Model>(by: Judge<'_>, model: &M) -> Verdict {
-    as_rows(by).map_or_else(|| within(by, (model, model), Rule::Any, WORK_MAX), |it| verdict(Some(it)))
+    as_rows(by).map_or_else(|| within(by, model, Rule::Any), |it| verdict(Some(it)))
 }
 
 /// The answer of the search for rows, which is quicker for registers than the general one.
@@ -40,35 +42,19 @@ fn as_rows(by: Judge<'_>) -> Option<bool> {
         .then(|| has_order_of_processes(by.history, by.initial, by.budget))?
 }
 
-/// Whether the order of two additions was right shows only when their elements leave, which is too late for the search of a long history.
-/// So one with unique elements is searched as a pool in which none may block another that certainly leaves before it.
 pub(super) fn judge_collection(by: Judge<'_>, rule: Rule) -> Verdict {
-    let model = &Collection { rule };
-    if matches!(rule, Rule::Least | Rule::Any) || !are_unique(by.history) {
-        return within(by, (model, model), rule, WORK_MAX);
-    }
-    match within(by, (model, model), rule, ORDERED_WORK_MAX) {
-        exact if exact.valid == Valid::Unknown => {
-            within(by, (model, &Collection { rule: Rule::Any }), rule, WORK_MAX)
-        }
-        exact => exact,
-    }
+    within(by, &Collection { rule }, rule)
 }
 
-/// The first model reads the operations, and the second has their states. Elements leave by the `rule`.
-fn within<M: Model>(
-    by: Judge<'_>,
-    (reader, model): (&M, &M),
-    rule: Rule,
-    (base, each): (u64, u64),
-) -> Verdict {
-    let problem = match project(reader, by.history, 0..by.history.len() as u32) {
+/// Elements leave by the `rule`.
+fn within<M: Model>(by: Judge<'_>, model: &M, rule: Rule) -> Verdict {
+    let problem = match project(model, by.history, 0..by.history.len() as u32) {
         Ok(problem) => problem,
         Err(bad) => return Verdict::misfit(NAME, bad.to_string()),
     };
     let observes = Vec::from_iter(problem.classes.iter().map(|op| model.effect(op) == Effect::Observes));
     let (mut states, limit) =
-        (Interned::new(model, &problem.classes), base + each * problem.calls.len() as u64);
+        (Interned::new(model, &problem.classes), WORK_MAX.0 + WORK_MAX.1 * problem.calls.len() as u64);
     let elements = Elements::of(by.history, &problem.calls, rule);
     verdict(Search::new(by, &problem.calls, states.spec(), elements).run(&observes, limit, by.budget))
 }
@@ -107,6 +93,9 @@ struct Search<'a> {
     next: Vec<Vec<u32>>,
     by_end: Vec<u32>,
     elements: Elements,
+    repairs: Repairs,
+    /// How many calls are done.
+    steps: usize,
     /// The calls that wait for nobody: the answered ones, and the others.
     ready: [BTreeSet<u32>; 2],
     is_done: Vec<bool>,
@@ -144,6 +133,8 @@ impl<'a> Search<'a> {
             next,
             by_end,
             elements,
+            repairs: Repairs::default(),
+            steps: 0,
             ready,
             is_done: vec![false; calls.len()],
             state: vec![spec.init(); all.len()],
@@ -157,7 +148,25 @@ impl<'a> Search<'a> {
     fn run(mut self, observes: &[bool], limit: u64, budget: &Budget) -> Option<bool> {
         let mut seen = FxHashSet::default();
         let mut path = vec![self.choice(0, observes)];
-        while let Some(choice) = path.last_mut() {
+        // The furthest dead end since the last repair: its steps, the work by then, and the ways out.
+        let mut stuck: (usize, u64, Vec<Vec<Swap>>) = Default::default();
+        loop {
+            if self.steps > stuck.0 {
+                stuck.2.clear();
+            }
+            // Repairs begin the search again, so they leave half of the work to one that is complete.
+            let is_due = self.work > stuck.1 + PATIENCE && !stuck.2.is_empty() && self.work < limit / 2;
+            if let Some(step) = is_due.then(|| self.repairs.choose(&std::mem::take(&mut stuck).2)).flatten() {
+                let kept = step.min(path.len().saturating_sub(1));
+                let passed = path.get(kept).map_or(0, |it| it.passed);
+                path.drain(kept..)
+                    .rev()
+                    .filter_map(|it| it.taken)
+                    .for_each(|(call, before)| self.toggle(call, before));
+                seen = FxHashSet::default();
+                path.push(self.choice(passed, observes));
+            }
+            let Some(choice) = path.last_mut() else { break };
             if choice.passed == self.by_end.len() {
                 return Some(true);
             }
@@ -172,7 +181,12 @@ impl<'a> Search<'a> {
             if choice.untried.is_empty() && std::mem::take(&mut choice.has_open) {
                 choice.untried = self.in_time(true, choice.passed);
             }
-            let (Some(call), passed) = (choice.untried.pop(), choice.passed) else {
+            let passed = choice.passed;
+            let Some(call) = choice.untried.pop() else {
+                if self.steps >= stuck.0 {
+                    let since = if self.steps > stuck.0 { self.work } else { stuck.1 };
+                    stuck = (self.steps, since, self.ways_out(passed));
+                }
                 path.pop();
                 continue;
             };
@@ -188,6 +202,14 @@ impl<'a> Search<'a> {
             }
         }
         Some(false)
+    }
+
+    fn ways_out(&mut self, passed: usize) -> Vec<Vec<Swap>> {
+        let ready = self.in_time(false, passed);
+        ready
+            .into_iter()
+            .filter_map(|at| self.repairs.freeing(&self.elements, self.calls, self.object[at as usize], at))
+            .collect()
     }
 
     fn choice(&mut self, passed: usize, observes: &[bool]) -> Choice {
@@ -209,7 +231,9 @@ impl<'a> Search<'a> {
         let awaited = Vec::from_iter(near.filter(|&at| fits(self, at)));
         let spoils =
             |at: u32| awaited.iter().any(|&read| self.object[read as usize] == self.object[at as usize]);
-        untried.sort_by_cached_key(|&at| Reverse((spoils(at), calls[at as usize].completed)));
+        untried.sort_by_cached_key(|&at| {
+            Reverse((self.repairs.should_wait(at, &self.is_done), spoils(at), calls[at as usize].completed))
+        });
         self.work += 4;
         Choice { untried, taken: None, passed, has_open: true }
     }
@@ -241,6 +265,8 @@ impl<'a> Search<'a> {
         self.hash ^= mixed(NEVER, call) ^ mixed(object, before) ^ mixed(object, state);
         self.is_done[call as usize] = is_done;
         self.elements.note(call, is_done);
+        self.repairs.note(&self.elements, (object, self.steps, call), is_done);
+        self.steps = if is_done { self.steps + 1 } else { self.steps - 1 };
         for (at, is_ready) in
             self.next[call as usize].iter().map(|&at| (at, is_done)).chain([(call, !is_done)])
         {

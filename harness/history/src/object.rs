@@ -324,6 +324,7 @@ impl Object<'_> {
             (old, new) if is_cas() => {
                 let new = new.or_else(|| self.value.take()).unwrap_or_default();
                 self.value.take_if(|value| value.is_nil());
+                self.input.take_if(|input| input.is_nil());
                 once(&mut self.input, Value::list([old.unwrap_or_default(), new]), self.from, "input")
             }
             (Some(old), _) if !crate::reply::is_unset(&old) => {

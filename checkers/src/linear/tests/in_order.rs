@@ -115,6 +115,13 @@ fn finds_the_order_of_a_long_history() {
     for (model, seed) in [ModelName::FifoQueue, ModelName::Stack].into_iter().cycle().zip(1..=6) {
         let calls = draw(&mut Dice::new(seed), model, (5_000, 8), false);
         assert_eq!(judged(&calls, model), [Valid::Yes; 2], "{model:?}, seed {seed}");
+    }
+}
+
+#[test]
+fn a_long_history_does_not_hide_swapped_elements() {
+    for model in [ModelName::FifoQueue, ModelName::Stack] {
+        let calls = draw(&mut Dice::new(1), model, (1_000, 8), false);
         let call = |process, adds, element| Call {
             process,
             key: 2,
@@ -128,7 +135,7 @@ fn finds_the_order_of_a_long_history() {
         let last = u64::from(model != ModelName::Stack);
         let swapped =
             [call(0, true, 1), call(0, true, 2), call(last, false, first), call(last, false, second)];
-        assert_ne!(judged(&[&calls[..], &swapped].concat(), model)[1], Valid::Yes, "{model:?}, seed {seed}");
+        assert_ne!(in_order(&[&calls[..], &swapped].concat(), model), Valid::Yes, "{model:?}");
     }
 }
 

@@ -131,6 +131,7 @@ pub(super) fn settle(
         (true, &conventions::ignored_inserts),
         (by.model() == "priority-queue", &conventions::numeric_priorities),
         (case.args.initial.is_none(), &reads::flags_as_values),
+        (!is_of_jepsen(history), &reads::structures_as_texts),
         (is_of_values, &|history| reads::foreign_answers(history, &initial)),
         (is_of_values && !is_counter, &|history| reads::defaults(history, origins, &initial)),
         (is_of_values, &reads::null_elements),

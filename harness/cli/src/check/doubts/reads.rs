@@ -3,7 +3,8 @@
 use std::collections::HashSet;
 
 use squall_history::internal::{
-    Rewritten, UNMATCHED, absent_value, may_mean_absent, rewritten, tells_empty_rows, unanswered, with_values,
+    Rewritten, UNMATCHED, absent_value, clues, may_mean_absent, rewritten, tells_empty_rows, unanswered,
+    with_values,
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
@@ -51,6 +52,10 @@ fn seen(history: &History) -> impl Iterator<Item = (Op<'_>, &Value)> {
 
 /// The values that any key may have had. `None` if the user has said that answers are values, or if reads return lists of them.
 fn held<'a>(history: &'a History, initial: &'a Value) -> Option<HashSet<&'a Value>> {
+    written(history, initial).filter(|_| absent_value(history) != Some(&Value::Nil))
+}
+
+fn written<'a>(history: &'a History, initial: &'a Value) -> Option<HashSet<&'a Value>> {
     let rows = |rows: &'a Value| rows.as_map().unwrap_or_default().iter().map(|(_, value)| value);
     let mut all = HashSet::from_iter(rows(initial).chain([initial]));
     for op in history.ops() {
@@ -71,7 +76,7 @@ fn held<'a>(history: &'a History, initial: &'a Value) -> Option<HashSet<&'a Valu
             _ => {}
         }
     }
-    (absent_value(history) != Some(&Value::Nil)).then_some(all)
+    Some(all)
 }
 
 pub(super) fn without<'a>(history: &History, reads: impl Iterator<Item = Op<'a>>) -> History {
@@ -221,6 +226,34 @@ pub(super) fn foreign_answers(history: &History, initial: &Value) -> Option<Doub
             first.index
         ),
     })
+}
+
+/// A structure may be a text in one place and not in another: a table parses whole cells, but not the texts within them.
+pub(super) fn structures_as_texts(history: &History) -> Option<Doubt> {
+    let remedy = "Record such values alike everywhere, best in JSON lines; or pass --literal";
+    if let Some(cell) = &clues(history).unparsed {
+        let advice = format!(
+            "a cell such as {cell} is no JSON and is read as a text, but others are read as structures. {remedy}"
+        );
+        return Some(Doubt { other: super::without_effects(history), advice });
+    }
+    let is_printed = |value: &Value| value.as_str().is_some_and(|it| it.starts_with(['{', '[']));
+    let written = seen(history).find(|it| is_printed(it.1)).and_then(|_| written(history, &Value::Nil))?;
+    let is_written = |value: &Value| {
+        value
+            .as_str()
+            .and_then(|it| serde_json::from_str::<Value>(it).ok())
+            .is_some_and(|it| written.contains(&it))
+    };
+    let reads = || {
+        seen(history).filter(|(_, value)| is_printed(value) && !written.contains(value) && is_written(value))
+    };
+    let (first, value) = reads().next()?;
+    let advice = format!(
+        "operation #{} reads the text {value}, which is written as a structure. {remedy}",
+        first.index
+    );
+    Some(Doubt { other: without(history, reads().map(|it| it.0)), advice })
 }
 
 /// Whether a typed language may answer this where it has no value.

@@ -570,3 +570,21 @@ fn a_delete_may_be_declined_because_of_its_version() {
     assert!(valid(table, "").unwrap_err().contains("condition of a delete"));
     assert_eq!(valid(table, "--ignore-field version"), Ok(Valid::No));
 }
+
+#[test]
+fn documents_are_read_alike_in_all_columns_of_a_table() {
+    let table = |rows: &str| format!("f,key,input,output,old,new,start,end\n{rows}");
+    let cas =
+        |old: i64| table(&format!("put,a,{{'n': 1}},,,,0,1\ncas,a,,true,{{'n': {old}}},{{'n': 3}},2,3\n"));
+    assert_eq!([1, 2].map(|old| valid(&cas(old), "")), [Ok(Valid::Yes), Ok(Valid::No)]);
+    for (rows, advice) in [
+        (
+            "put,b,[1],,,,0,1\nput,a,\"{'b': '', 'a': 1}\",,,,2,3\nget,a,,\"{'a': 1, 'b': ''}\",,,4,5\n",
+            "is no JSON",
+        ),
+        ("put,a,[1],,,,0,1\nscan,,,\"[[\"\"a\"\",\"\"[1]\"\"]]\",,,2,3\n", "written as a structure"),
+    ] {
+        assert!(valid(&table(rows), "--absent null").unwrap_err().contains(advice), "{rows}");
+        assert_eq!(valid(&table(rows), "--absent null --literal"), Ok(Valid::No));
+    }
+}

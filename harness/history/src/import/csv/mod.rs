@@ -89,6 +89,7 @@ pub(super) fn read(
         table.notation.name(name) == *name && table.columns.iter().any(|it| it.0.trim_matches('"') == *name)
     });
     finished.history.clues.respelled = table.respelled.take();
+    finished.history.clues.unparsed = table.unparsed.take().filter(|_| table.has_structures);
     finished.history.clues.spelled_key = table.spelled_key.take();
     for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {
         finished.history.clues.note_skipped(name.trim_matches('"'));
@@ -115,6 +116,9 @@ struct Table {
     has_appends: bool,
     respelled: Option<String>,
     spelled_key: Option<String>,
+    has_structures: bool,
+    /// A cell that looks like a structure, but is read as a text.
+    unparsed: Option<String>,
 }
 
 impl Table {
@@ -236,6 +240,14 @@ impl Table {
             if *field == Field::Key && self.spelled_key.is_none() && has_other_spellings(text) {
                 self.spelled_key = Some(text.to_owned());
             }
+            let is_value =
+                matches!(field, Field::Value | Field::Input | Field::Output | Field::Old | Field::New);
+            if is_value && python::looks_so(text) {
+                match python::is_json(text) || python::as_json(text).is_some() {
+                    true => self.has_structures = true,
+                    false => _ = self.unparsed.get_or_insert_with(|| excerpt(text.as_bytes())),
+                }
+            }
             if may_be_text && self.notation.keeps_spelling {
                 self.json.extend_from_slice(quoted(&whole).as_bytes());
             } else if text.is_empty() {
@@ -244,9 +256,7 @@ impl Table {
                 self.json.extend_from_slice(quoted(text).as_bytes());
             } else if python::is_json(text) {
                 self.json.extend_from_slice(text.as_bytes());
-            } else if let Some(json) =
-                python::as_json(text).filter(|_| matches!(field, Field::Value | Field::Input | Field::Output))
-            {
+            } else if let Some(json) = python::as_json(text).filter(|_| is_value) {
                 self.json.extend_from_slice(json.as_bytes());
             } else if self.has_appends
                 && !self.is_padded

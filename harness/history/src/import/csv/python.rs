@@ -1,24 +1,47 @@
 //! Lists, tuples and dictionaries as Python's `csv` writes them.
 
-/// The JSON of a cell such as `[('r', 'x', None)]`. One with escapes or other objects stays a text.
-pub(super) fn as_json(cell: &str) -> Option<String> {
+use std::str::Chars;
+
+/// Whether a cell begins and ends as such a structure does.
+pub(super) fn looks_so(cell: &str) -> bool {
     let is_tuple = cell.starts_with('(') && (cell.contains(", ") || cell.ends_with(",)"));
-    if !is_tuple && !cell.starts_with(['[', '{']) || cell.contains(['"', '\\']) {
-        return None;
-    }
+    (is_tuple || cell.starts_with(['[', '{'])) && cell.ends_with([')', ']', '}'])
+}
+
+/// The JSON of a cell such as `[('r', 'x', None)]`. One with other objects stays a text.
+pub(super) fn as_json(cell: &str) -> Option<String> {
+    const WORDS: [(&str, &str); 6] =
+        [(",)", ")"), ("(", "["), (")", "]"), ("None", "null"), ("True", "true"), ("False", "false")];
     // In a cell of its own, such a text would be read as another value.
-    let changes_type =
-        |text: &str| text.trim() != text || text.is_empty() || is_json(text) || as_json(text).is_some();
-    if cell.split('\'').skip(1).step_by(2).any(changes_type) {
-        return None;
+    let keeps_type =
+        |text: &String| text.trim() == text && !text.is_empty() && !is_json(text) && as_json(text).is_none();
+    let (mut json, mut rest) = (String::new(), Some(cell).filter(|it| looks_so(it))?);
+    loop {
+        let (outside, quoted) = rest.split_at(rest.find(['\'', '"']).unwrap_or(rest.len()));
+        json += &WORDS.iter().fold(outside.to_owned(), |text, (python, json)| text.replace(python, json));
+        let mut chars = quoted.chars();
+        let Some(quote) = chars.next() else { return is_json(&json).then_some(json) };
+        json += &super::quoted(&text(&mut chars, quote).filter(keeps_type)?);
+        rest = chars.as_str();
     }
-    let words = [(",)", ")"), ("(", "["), (")", "]"), ("None", "null"), ("True", "true"), ("False", "false")];
-    let piece = |(at, text): (usize, &str)| match at % 2 {
-        0 => words.iter().fold(text.to_owned(), |text, (python, json)| text.replace(python, json)),
-        _ => text.to_owned(),
-    };
-    let json = Vec::from_iter(cell.split('\'').enumerate().map(piece)).join("\"");
-    is_json(&json).then_some(json)
+}
+
+/// The rest of a text, up to its closing quote.
+fn text(chars: &mut Chars<'_>, quote: char) -> Option<String> {
+    let mut text = String::new();
+    loop {
+        text.push(match chars.next()? {
+            '\\' => match chars.next()? {
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                same @ ('\\' | '\'' | '"') => same,
+                _ => return None,
+            },
+            end if end == quote => return Some(text),
+            other => other,
+        });
+    }
 }
 
 pub(super) fn is_json(text: &str) -> bool {
@@ -33,6 +56,7 @@ mod tests {
     fn only_what_stands_outside_of_texts_is_translated() {
         assert_eq!(as_json("[('r', '(None)', None), (1,)]").unwrap(), r#"[["r", "(None)", null], [1]]"#);
         assert_eq!(as_json("{'ok': True}").unwrap(), r#"{"ok": true}"#);
+        assert_eq!(as_json(r#"["O'Neil", 'a\'"\n']"#).unwrap(), r#"["O'Neil", "a'\"\n"]"#);
         for text in
             ["['4', 'a']", "['']", "['(1, 5)']", "(1)", "(1,2)", "[b'x']", "[it's]", "None", "(1, 2)(3, 4)"]
         {

@@ -207,7 +207,13 @@ fn judge(
         let options = Options { keyed, clock_error: clock_error.max(least_error) };
         Some(read::read(source, &options, renames, false, &limits).ok()?.imported.history.general())
     };
+    let unparsed = hints::unparsed_cell(&history);
     let judged = case.judge(by, history, &mut warnings);
+    warnings.extend(unparsed.clone());
+    let judged = judged.map_err(|why| match unparsed.filter(|_| !why.contains("is no JSON")) {
+        Some(hint) => format!("{why}; {hint}"),
+        None => why,
+    });
     let (by, verdict) =
         judged.map_err(|why| Problem::Refused(rereading.remedy(chosen, &again).unwrap_or(why)))?;
     let mut verdict = rereading.settle((chosen, &by), verdict, &again).map_err(Problem::Refused)?;

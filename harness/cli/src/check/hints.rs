@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, HashSet};
 
 use squall_checkers::internal::has_rows;
 use squall_checkers::{Valid, Verdict};
-use squall_history::internal::{absent_value, tells_missing_rows};
+use squall_history::import::Held;
+use squall_history::internal::{absent_value, clues, tells_missing_rows};
 use squall_history::{History, Meta, Op, Outcome, Value, plain_name, usual_name};
 
 use super::checker::By;
@@ -341,4 +342,13 @@ pub(super) fn own_older_write(by: &By, judge: impl FnOnce(&By) -> Verdict) -> Op
          overwritten or deleted"
             .to_owned()
     })
+}
+
+/// Names a cell that is read as a text although it looks like a structure. That explains many errors.
+pub(super) fn unparsed_cell(history: &Held) -> Option<String> {
+    let Held::General(history) = history else { return None };
+    Some(format!(
+        "a cell such as {} is read as a text; if it is a structure, write it as JSON",
+        clues(history).unparsed.as_ref()?
+    ))
 }

@@ -409,8 +409,12 @@ fn a_constant_flag_of_writes_is_named_in_a_warning() {
 #[test]
 fn a_named_count_of_an_update_may_be_that_of_changed_rows() {
     let call = |(at, (f, input, output)): (i64, (&str, i64, Json))| json!({"f": f, "key": "a", "input": input, "output": output, "start": 2 * at, "end": 2 * at + 1});
-    let forms: [fn(i64) -> Json; 3] =
-        [|it| json!({"affectedRows": it}), |it| json!({"count": it}), |it| json!(it > 0)];
+    let forms: [fn(i64) -> Json; 4] = [
+        |it| json!(it.to_string()),
+        |it| json!({"affectedRows": it}),
+        |it| json!({"count": it}),
+        |it| json!(it > 0),
+    ];
     for form in forms {
         let update = |value, count| ("put-if-present", value, form(count));
         let text =
@@ -421,8 +425,13 @@ fn a_named_count_of_an_update_may_be_that_of_changed_rows() {
 
 #[test]
 fn an_ignored_answer_of_an_update_is_no_success_if_it_may_be_a_code() {
-    let codes: [fn(&Json) -> Json; 4] =
-        [|_| json!(-1), |_| json!(404), |_| json!("NoNode"), |id| json!(format!("NoNode (request {id})"))];
+    let codes: [fn(&Json) -> Json; 5] = [
+        |_| json!(40001),
+        |_| json!(-1),
+        |_| json!(404),
+        |_| json!("NoNode"),
+        |id| json!(format!("NoNode (request {id})")),
+    ];
     for code in codes {
         let write = each(|it| {
             if it["f"] == "put-if-present" {
@@ -436,4 +445,24 @@ fn an_ignored_answer_of_an_update_is_no_success_if_it_may_be_a_code() {
             );
         }
     }
+}
+
+#[test]
+fn an_error_of_a_delete_is_not_ignored() {
+    let table = |answer: &str| {
+        format!(
+            "f,key,input,output,start,end\nput,a,5,,0,1\ndel,b,,7,2,3\ndel,a,,{answer},4,5\nget,a,,5,6,7\n"
+        )
+    };
+    for answer in ["database is locked", "503", "-1"] {
+        assert!(
+            super::valid(&table(answer), "--ignore-answers delete").unwrap_err().contains("may be an error"),
+            "{answer}"
+        );
+    }
+    assert_eq!(
+        super::valid(&table("503"), "--ignore-answers delete --status 503=fail"),
+        Ok(super::Valid::Yes)
+    );
+    assert_eq!(super::valid(&table("8"), "--ignore-answers delete"), Ok(super::Valid::No));
 }

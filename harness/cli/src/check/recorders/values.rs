@@ -588,3 +588,9 @@ fn documents_are_read_alike_in_all_columns_of_a_table() {
         assert_eq!(valid(&table(rows), "--absent null --literal"), Ok(Valid::No));
     }
 }
+
+#[test]
+fn a_tuple_in_the_column_of_keys_is_not_silently_another_key() {
+    let table = "f,key,value,start,end\nput,\"('a', 1)\",5,0,1\ntxn,,\"[('r', ('a', 1), 5)]\",2,3\n";
+    assert!(valid(table, "--initial null").unwrap_err().contains("is no JSON"));
+}

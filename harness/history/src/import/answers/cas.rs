@@ -250,7 +250,7 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
         return Ok(says_so.copied());
     }
     let what = "this could be a success flag, or the value before or after the operation. Write true or false as \
-         results; or, if they are the values found, call the function `compare-exchange`";
+         results, or \"ok\" and \"mismatch\" if the values are flags; or, if they are the values found, call the function `compare-exchange`";
     Err(unclear(&differing, what))
 }
 

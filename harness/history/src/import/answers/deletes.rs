@@ -5,6 +5,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::codes::{Numbers, may_be_error};
 use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
 use crate::names::{is_take, meant};
@@ -153,7 +154,10 @@ pub(super) fn settle(
 }
 
 /// Drops the answers of the deletes, and deletes of ranges, for which the user has said that they mean nothing.
-pub(super) fn drop_ignored(history: &mut History, notation: &Notation) {
+pub(super) fn drop_ignored(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
+    if notation.unanswering.is_empty() {
+        return Ok(());
+    }
     // The name in a model stands for all its spellings.
     let is_ignored = |f: &str| {
         let usual = meant(f).filter(|it| it.starts_with("delete") && !is_take(f));
@@ -164,7 +168,21 @@ pub(super) fn drop_ignored(history: &mut History, notation: &Notation) {
     let ignored = history.ops_of(|f| is_ignored(&history.functions()[usize::from(f)]));
     let is_answer =
         |op: &Op<'_>| op.outcome == Outcome::Ok && op.output != op.input && !notation.names(op.output);
-    for index in Vec::from_iter(ignored.filter(is_answer).map(|op| op.index as usize)) {
+    let ignored = Vec::from_iter(ignored.filter(is_answer));
+    let (known, numbers) = (Functions::of(history), Numbers::of(ignored.iter().map(|op| op.output)));
+    let written = FxHashSet::from_iter(held(history, &known, notation).into_iter().map(|it| it.1));
+    let may_have_failed = |op: &&Op<'_>| {
+        op.output != op.key
+            && !written.contains(op.output)
+            && op.output.as_int().map_or_else(|| may_be_error(op.output), |it| numbers.may_be_code(it))
+    };
+    if let Some(op) = ignored.iter().find(may_have_failed) {
+        return Err(unclear(
+            op,
+            "this may be an error, which is not ignored; pass --status ANSWER=fail, =info or =ok",
+        ));
+    }
+    for index in Vec::from_iter(ignored.iter().map(|op| op.index as usize)) {
         history.set_output(index, Value::Nil);
     }
     let step = |name: &str, rest: &[Value]| {
@@ -173,9 +191,10 @@ pub(super) fn drop_ignored(history: &mut History, notation: &Notation) {
             _ => None,
         })
     };
-    if let Some(txn) = history.function("txn").filter(|_| !notation.unanswering.is_empty()) {
+    if let Some(txn) = history.function("txn") {
         history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
     }
+    Ok(())
 }
 
 /// `{"ok": true}` only says that a delete was done, unless the other answers are empty: then a false flag may have been left out.

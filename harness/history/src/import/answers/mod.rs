@@ -6,6 +6,7 @@
 
 mod absent;
 mod cas;
+mod codes;
 mod counts;
 mod declined;
 mod deletes;
@@ -45,8 +46,8 @@ pub(super) fn settle(
         deletes::of_bare_successes(history);
     }
     name_steps(history);
-    deletes::drop_ignored(history, notation);
     counts::settle(history, notation);
+    deletes::drop_ignored(history, notation)?;
     cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;

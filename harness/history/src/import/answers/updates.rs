@@ -2,6 +2,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::codes::Numbers;
 use super::deletes::count_in;
 use super::{Functions, took_effect, unclear, written};
 use crate::import::ImportError;
@@ -43,9 +44,12 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         .filter(|it| took_effect(it).is_none())
         .map(|it| it.to_string().replace(char::is_numeric, ""));
     let are_alike = FxHashSet::from_iter(forms).len() == 1;
+    let numbers = Numbers::of(said().filter(is_ignored).map(|op| op.output));
+    let is_version = |answer: &Value| {
+        answer.as_int().map_or(are_alike && counts[answer] == 1, |it| !numbers.may_be_code(it))
+    };
     let flag = |op: &Op<'_>| {
-        said_flag(op)
-            .or_else(|| (is_ignored(op) && is_version(op.output, &counts, are_alike)).then_some(true))
+        said_flag(op).or_else(|| (is_ignored(op) && !is_blank(op) && is_version(op.output)).then_some(true))
     };
     let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
     let has_found = |op: &Op<'_>| match op.outcome {
@@ -58,9 +62,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
     let found =
         Result::<Vec<_>, _>::from_iter(updates().map(|op| has_found(&op).map(|it| (op.index as usize, it))))?;
     let is_refused = |op: &Op<'_>| {
-        op.outcome == Outcome::Ok
-            && matches!(op.output, Value::Int(0) | Value::Bool(false))
-            && is_update(op.f)
+        op.outcome == Outcome::Ok && is_update(op.f) && matches!(has_found(op), Ok(Some(false)))
     };
     let refused = Vec::from_iter(updates().filter(is_refused));
     let known = Functions::of(history);
@@ -95,17 +97,4 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
 fn is_row_of(answer: &Value, written: &Value) -> bool {
     answer == written && took_effect(written) != Some(false)
         || matches!(answer.as_list(), Some([only]) if is_row_of(only, written))
-}
-
-/// Whether an answer cannot be the code of a refusal. `counts` says how often each answer is given, and `are_alike` whether all differ only in digits.
-fn is_version(answer: &Value, counts: &FxHashMap<&Value, usize>, are_alike: bool) -> bool {
-    match answer {
-        Value::Int(400..600) => {
-            // Versions of several keys repeat, but no more than the numbers around them.
-            let others = counts.iter().filter(|it| matches!(it.0, Value::Int(300..400 | 600..)));
-            others.map(|it| it.1).max().is_some_and(|most| counts.get(answer) <= Some(most))
-        }
-        Value::Int(number) => *number > 0,
-        _ => are_alike && counts.get(answer) == Some(&1),
-    }
 }

@@ -89,7 +89,13 @@ pub(super) fn read(
         table.notation.name(name) == *name && table.columns.iter().any(|it| it.0.trim_matches('"') == *name)
     });
     finished.history.clues.respelled = table.respelled.take();
-    finished.history.clues.unparsed = table.unparsed.take().filter(|_| table.has_structures);
+    let has_inner_keys =
+        finished.history.functions().iter().any(|f| &**f == "txn" || crate::names::is_ranged(f));
+    finished.history.clues.unparsed = table
+        .unparsed
+        .take()
+        .or(table.tuple_key.take().filter(|_| has_inner_keys))
+        .filter(|_| table.has_structures);
     finished.history.clues.spelled_key = table.spelled_key.take();
     for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {
         finished.history.clues.note_skipped(name.trim_matches('"'));
@@ -119,6 +125,8 @@ struct Table {
     has_structures: bool,
     /// A cell that looks like a structure, but is read as a text.
     unparsed: Option<String>,
+    /// A key in Python's notation. It is a text here, but a list within a step or a range.
+    tuple_key: Option<String>,
 }
 
 impl Table {
@@ -247,6 +255,13 @@ impl Table {
                     true => self.has_structures = true,
                     false => _ = self.unparsed.get_or_insert_with(|| excerpt(text.as_bytes())),
                 }
+            }
+            if *field == Field::Key
+                && self.tuple_key.is_none()
+                && !python::is_json(text)
+                && python::as_json(text).is_some()
+            {
+                self.tuple_key = Some(excerpt(text.as_bytes()));
             }
             if may_be_text && self.notation.keeps_spelling {
                 self.json.extend_from_slice(quoted(&whole).as_bytes());

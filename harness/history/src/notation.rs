@@ -30,6 +30,8 @@ pub struct Notation {
     pub(crate) counts_changed_rows: bool,
     /// The functions whose answers mean nothing.
     pub(crate) unanswering: Vec<String>,
+    /// Whether some of those answers may be errors.
+    pub(crate) doubts_ignored: bool,
 }
 
 /// That of a history for which the user has said nothing.
@@ -42,6 +44,7 @@ pub(crate) static USUAL: Notation = Notation {
     keeps_keys: false,
     counts_changed_rows: false,
     unanswering: Vec::new(),
+    doubts_ignored: false,
 };
 
 impl Notation {
@@ -82,6 +85,11 @@ impl Notation {
     #[must_use]
     pub fn without_answers_of(self, functions: Vec<String>) -> Notation {
         Notation { unanswering: functions, ..self }
+    }
+
+    /// The same, but an ignored answer leaves the outcome open if it may be an error. `None` if none is ignored.
+    pub fn doubting_ignored(&self) -> Option<Notation> {
+        (!self.unanswering.is_empty()).then(|| Notation { doubts_ignored: true, ..self.clone() })
     }
 
     /// The same without these fields, if they would say whether there was a row or an error.

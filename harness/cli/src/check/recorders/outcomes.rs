@@ -373,7 +373,11 @@ fn an_update_may_answer_its_version() {
         (true, false) => (it["output"], it["error"]) = (Json::Null, json!("NoNode")),
         _ => {}
     });
-    judges(Map("put-if-present"), &write, "--status NoNode=not-found --ignore-answers put-if-present");
+    judges(
+        Map("put-if-present"),
+        &write,
+        "--status NoNode=not-found --ignore-answers put-if-present --literal",
+    );
     for verdicts in super::twins(Map("put-if-present"), &write, "--status NoNode=not-found") {
         assert!(
             verdicts.iter().all(|it| it.as_ref().is_err_and(|why| why.contains("previous value"))),
@@ -439,30 +443,39 @@ fn an_ignored_answer_of_an_update_is_no_success_if_it_may_be_a_code() {
             }
         });
         for verdicts in super::twins(Map("put-if-present"), write, "--ignore-answers put-if-present") {
-            assert!(
-                verdicts.iter().all(|it| it.as_ref().is_err_and(|why| why.contains("=not-found"))),
-                "{verdicts:?}"
-            );
+            assert!(verdicts[0].as_ref().is_err_and(|why| why.contains("ignored answer")), "{verdicts:?}");
         }
     }
 }
 
 #[test]
 fn an_error_of_a_delete_is_not_ignored() {
-    let table = |answer: &str| {
+    let judged = |answer: &Json, flags: &str| {
+        let call = |at: i64, f: &str, key: &str, value: Json| json!({"f": f, "key": key, "start": 2 * at, "end": 2 * at + 1, if f == "put" { "input" } else { "output" }: value});
+        let mut records = Vec::from_iter((0..4).map(|at| call(at, "del", "b", json!(20 + 2 * at))));
+        records.extend([
+            call(5, "put", "a", json!(5)),
+            call(6, "del", "a", answer.clone()),
+            call(7, "get", "a", json!(5)),
+        ]);
+        super::valid(&super::lines(records), &format!("--ignore-answers delete {flags}"))
+    };
+    for answer in [json!("database is locked"), json!(503), json!(14), json!({"errno": 5}), json!(false)] {
+        assert!(judged(&answer, "").unwrap_err().contains("ignored answer"), "{answer}");
+    }
+    assert_eq!(judged(&json!(503), "--status 503=fail"), Ok(super::Valid::Yes));
+    assert_eq!(judged(&json!(23), ""), Ok(super::Valid::No));
+}
+
+#[test]
+fn the_words_of_a_delete_are_flags_even_if_they_are_written() {
+    let table = |last: &str| {
         format!(
-            "f,key,input,output,start,end\nput,a,5,,0,1\ndel,b,,7,2,3\ndel,a,,{answer},4,5\nget,a,,5,6,7\n"
+            "f,key,input,output,start,end\nput,a,True,,0,1\ndel,a,,True,2,3\nput,a,on,,4,5\ndel,b,,False,6,7\ndel,a,,{last},8,9\n"
         )
     };
-    for answer in ["database is locked", "503", "-1"] {
-        assert!(
-            super::valid(&table(answer), "--ignore-answers delete").unwrap_err().contains("may be an error"),
-            "{answer}"
-        );
-    }
     assert_eq!(
-        super::valid(&table("503"), "--ignore-answers delete --status 503=fail"),
-        Ok(super::Valid::Yes)
+        ["True", "False"].map(|it| super::valid(&table(it), "")),
+        [Ok(super::Valid::Yes), Ok(super::Valid::No)]
     );
-    assert_eq!(super::valid(&table("8"), "--ignore-answers delete"), Ok(super::Valid::No));
 }

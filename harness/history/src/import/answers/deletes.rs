@@ -5,10 +5,9 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::codes::{Numbers, may_be_error};
 use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
-use crate::names::{is_take, meant};
+use crate::names::{is_update, meant};
 use crate::notation::{FOUND, NOT_FOUND, Notation};
 use crate::reply::{is_unset, own_flag, perhaps_removed, removed, was_found};
 use crate::{History, Op, Outcome, Value, plain_name};
@@ -53,6 +52,8 @@ struct Reading<'a> {
     silence: Option<bool>,
     /// Whether the values in answers only repeat the key, or the flag beside them.
     are_echoes: bool,
+    /// Whether all answers are words for yes and no, such as Python's `True`. Then they are flags even if they are written too.
+    are_words: bool,
     /// Whether some say that there was no row, so that a success means that there was one.
     tells_rows: bool,
     are_counts: bool,
@@ -154,35 +155,12 @@ pub(super) fn settle(
 }
 
 /// Drops the answers of the deletes, and deletes of ranges, for which the user has said that they mean nothing.
-pub(super) fn drop_ignored(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
-    if notation.unanswering.is_empty() {
-        return Ok(());
-    }
-    // The name in a model stands for all its spellings.
-    let is_ignored = |f: &str| {
-        let usual = meant(f).filter(|it| it.starts_with("delete") && !is_take(f));
-        usual.is_some_and(|usual| {
-            notation.unanswering.iter().any(|it| it == usual || plain_name(it) == plain_name(f))
-        })
-    };
+pub(super) fn drop_ignored(history: &mut History, notation: &Notation) {
+    let is_ignored = |f: &str| super::ignored::is_ignored(f, notation) && !is_update(f);
     let ignored = history.ops_of(|f| is_ignored(&history.functions()[usize::from(f)]));
     let is_answer =
         |op: &Op<'_>| op.outcome == Outcome::Ok && op.output != op.input && !notation.names(op.output);
-    let ignored = Vec::from_iter(ignored.filter(is_answer));
-    let (known, numbers) = (Functions::of(history), Numbers::of(ignored.iter().map(|op| op.output)));
-    let written = FxHashSet::from_iter(held(history, &known, notation).into_iter().map(|it| it.1));
-    let may_have_failed = |op: &&Op<'_>| {
-        op.output != op.key
-            && !written.contains(op.output)
-            && op.output.as_int().map_or_else(|| may_be_error(op.output), |it| numbers.may_be_code(it))
-    };
-    if let Some(op) = ignored.iter().find(may_have_failed) {
-        return Err(unclear(
-            op,
-            "this may be an error, which is not ignored; pass --status ANSWER=fail, =info or =ok",
-        ));
-    }
-    for index in Vec::from_iter(ignored.iter().map(|op| op.index as usize)) {
+    for index in Vec::from_iter(ignored.filter(is_answer).map(|op| op.index as usize)) {
         history.set_output(index, Value::Nil);
     }
     let step = |name: &str, rest: &[Value]| {
@@ -191,10 +169,9 @@ pub(super) fn drop_ignored(history: &mut History, notation: &Notation) -> Result
             _ => None,
         })
     };
-    if let Some(txn) = history.function("txn") {
+    if let Some(txn) = history.function("txn").filter(|_| !notation.unanswering.is_empty()) {
         history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
     }
-    Ok(())
 }
 
 /// `{"ok": true}` only says that a delete was done, unless the other answers are empty: then a false flag may have been left out.
@@ -378,11 +355,16 @@ impl<'a> Reading<'a> {
             .iter()
             .all(|&(key, value, is_part)| key == value || is_part && took_effect(value) == Some(true))
             && values.iter().any(|&(key, value, is_part)| !is_part || !written.contains(&(key, value)));
+        let said = || answers.iter().map(|(_, (_, answer))| *answer).filter(|it| !it.is_nil());
+        let word = |answer: &Value| {
+            took_effect(answer).filter(|_| answer.as_str().is_some_and(|it| it.parse::<i64>().is_err()))
+        };
         let mut reading = Reading {
             notation,
             written,
             silence: None,
             are_echoes,
+            are_words: said().any(|it| word(it) == Some(false)) && said().all(|it| word(it).is_some()),
             tells_rows: false,
             are_counts: false,
             are_values: false,
@@ -502,6 +484,8 @@ impl<'a> Reading<'a> {
                     Said::No
                 }
             }
+            _ if self.are_words && took_effect(answer) == Some(true) => Said::Yes,
+            _ if self.are_words => Said::No,
             _ if self.written.contains(&(key, answer)) => Said::Value,
             _ if *answer == was_found(false) && !self.notation.says_absent(&answer.as_map_key()) => {
                 Said::Unfound

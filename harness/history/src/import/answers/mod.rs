@@ -6,12 +6,12 @@
 
 mod absent;
 mod cas;
-mod codes;
 mod counts;
 mod declined;
 mod deletes;
 mod evidence;
 mod forms;
+mod ignored;
 mod probes;
 mod ranges;
 mod rows;
@@ -46,8 +46,11 @@ pub(super) fn settle(
         deletes::of_bare_successes(history);
     }
     name_steps(history);
+    if notation.doubts_ignored {
+        ignored::doubt(history, notation);
+    }
+    deletes::drop_ignored(history, notation);
     counts::settle(history, notation);
-    deletes::drop_ignored(history, notation)?;
     cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;

@@ -1,15 +1,15 @@
 //! Writes that only replace a row, as SQL's `UPDATE`. A success has found a row, and a refusal has found none.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 
-use super::codes::Numbers;
 use super::deletes::count_in;
+use super::ignored::is_ignored;
 use super::{Functions, took_effect, unclear, written};
 use crate::import::ImportError;
 use crate::names::is_update;
 use crate::notation::Notation;
 use crate::reply::{UNMATCHED, was_found};
-use crate::{History, Op, Outcome, Value, plain_name};
+use crate::{History, Op, Outcome, Value};
 
 const UNCLEAR: &str = "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found; if it is \
      the version that was made, pass --ignore-answers with this function; if it is the previous value, record a `cas` from that value";
@@ -36,21 +36,8 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
             took_effect(count_in(op.output))
         }
     };
-    let is_ignored = |op: &Op<'_>| notation.unanswering.iter().any(|it| plain_name(it) == plain_name(op.f));
-    let mut counts = FxHashMap::<&Value, usize>::default();
-    said().filter(is_ignored).for_each(|op| *counts.entry(op.output).or_default() += 1);
-    let forms = counts
-        .keys()
-        .filter(|it| took_effect(it).is_none())
-        .map(|it| it.to_string().replace(char::is_numeric, ""));
-    let are_alike = FxHashSet::from_iter(forms).len() == 1;
-    let numbers = Numbers::of(said().filter(is_ignored).map(|op| op.output));
-    let is_version = |answer: &Value| {
-        answer.as_int().map_or(are_alike && counts[answer] == 1, |it| !numbers.may_be_code(it))
-    };
-    let flag = |op: &Op<'_>| {
-        said_flag(op).or_else(|| (is_ignored(op) && !is_blank(op) && is_version(op.output)).then_some(true))
-    };
+    let flag =
+        |op: &Op<'_>| said_flag(op).or_else(|| (is_ignored(op.f, notation) && !is_blank(op)).then_some(true));
     let [says_yes, says_no] = [true, false].map(|it| said().any(|op| flag(&op) == Some(it)));
     let has_found = |op: &Op<'_>| match op.outcome {
         Outcome::Info => Ok(Some(true)),

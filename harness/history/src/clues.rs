@@ -51,6 +51,8 @@ pub struct Clues {
     pub spelled_key: Option<String>,
     /// A cell of a table that looks like a structure and is read as a text, although others are read as structures.
     pub unparsed: Option<String>,
+    /// A word such as `FAILED` that is read as the false condition of a write.
+    pub vague_refusal: Option<String>,
     /// Updates count no row although others write their value too, so they may have matched a row without changing it.
     pub has_idle_updates: bool,
     /// A number has too many digits, and is kept as a text.

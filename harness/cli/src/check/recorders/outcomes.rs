@@ -479,3 +479,18 @@ fn the_words_of_a_delete_are_flags_even_if_they_are_written() {
         [Ok(super::Valid::Yes), Ok(super::Valid::No)]
     );
 }
+
+#[test]
+fn a_word_for_failure_does_not_say_what_was_found() {
+    for (f, input) in [("cas", "\"[5,6]\""), ("put-if-present", "6"), ("del", "")] {
+        let table = format!(
+            "f,key,input,output,start,end\nput,a,5,,0,1\n{f},a,{input},FAILED,2,3\n{f},a,{input},OK,4,5\nget,b,,,6,7\n"
+        );
+        assert!(super::valid(&table, "--model ordered-map").unwrap_err().contains("=fail"), "{f}");
+        assert_eq!(super::valid(&table, "--model ordered-map --status FAILED=fail"), Ok(super::Valid::Yes));
+        assert_eq!(
+            super::valid(&table, "--model ordered-map --status FAILED=not-found"),
+            Ok(super::Valid::No)
+        );
+    }
+}

@@ -72,6 +72,13 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
     let advice = "an ignored answer counts as a success. If some are errors or refusals, pass --status ANSWER=fail, =info or =not-found for \
                   each; if none is, --literal";
     offer(VIOLATION, renames.notation.doubting_ignored(), has_other_answers, advice.to_owned());
+    if let Some(word) = &clues.vague_refusal {
+        let advice = format!(
+            "if `{word}` says that the condition was false, pass --status {word}=mismatch, or for an update =not-found; if it is an error, \
+             =fail or =info"
+        );
+        offer(VIOLATION, renames.notation.with_status(word, "info"), |_, _| true, advice);
+    }
     if clues.has_idle_updates {
         let advice = "if an update answers whether it has changed its row, as in MySQL, record whether it has matched one; if not, pass --literal";
         offer(VIOLATION, Some(renames.notation.counting_changed_rows()), |_, _| true, advice.to_owned());

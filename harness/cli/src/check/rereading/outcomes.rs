@@ -1,8 +1,8 @@
 //! Changes whose success or failure may tell what they have found, although no answer says so.
 
 use squall_history::internal::{
-    CREATED, Rewritten, UNMATCHED, answered, has_errors, is_unexplained, may_be_answer, names_outage,
-    rewritten, was_found, with_values,
+    CREATED, Rewritten, UNMATCHED, answered, has_errors, is_unexplained, is_update, may_be_answer,
+    names_outage, rewritten, was_found, with_values,
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
@@ -70,6 +70,10 @@ pub(super) fn conditional<'a>(history: &History, f: &str, renames: &'a Renames) 
         || renames.pairs().iter().filter(|it| it.1 == f).map(|it| it.0.to_lowercase()).chain([plain.clone()]);
     let is_named = |words: &[&str]| names().any(|name| words.iter().any(|it| name.contains(it)));
     let (change, what): (Change, _) = match usual_name(&plain).unwrap_or(&plain) {
+        "write" if is_update(f) => (
+            |history, f| as_conditional(history, f, true),
+            "fails exactly if there is no row, record false as its `output` then",
+        ),
         "write" if is_named(&["update", "replace", "xx", "present"]) => (
             |history, f| as_conditional(history, f, true),
             "is declined exactly if there is no row, call it `put-if-present` with --function, and pass --status 'ITS REFUSAL=not-found'",

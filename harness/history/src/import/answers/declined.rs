@@ -4,6 +4,7 @@ use rustc_hash::FxHashSet;
 
 use super::{Functions, are_flags, held, took_effect, unclear};
 use crate::import::ImportError;
+use crate::names::{is_update, meant};
 use crate::notation::{MISMATCH, Notation};
 use crate::reply::{DECLINABLE, DECLINED};
 use crate::{History, Op, Outcome, Value, plain_name};
@@ -36,6 +37,22 @@ pub(super) fn settle(
     }
     declined.iter().for_each(|&i| history.set_failed(i));
     Ok(declined.len() as u64)
+}
+
+/// A word with which a conditional write says that it has failed, and not why. It is read as a false condition, but may be an error.
+pub(super) fn vague_refusal(history: &History, notation: &Notation) -> Option<String> {
+    let is_conditional =
+        Vec::from_iter(history.functions().iter().map(|f| meant(f) == Some("cas") || is_update(f)));
+    (is_conditional.contains(&true) && history.has_own_answers(&is_conditional)).then_some(())?;
+    let is_vague = |word: &&str| {
+        ["fail", "failed"].iter().any(|it| word.eq_ignore_ascii_case(it))
+            && notation.status_of(word).is_none()
+    };
+    history
+        .ops_of(|f| is_conditional[usize::from(f)])
+        .filter_map(|op| op.output.as_str())
+        .find(is_vague)
+        .map(str::to_owned)
 }
 
 /// No lock takes a flag. So where one field stands for argument and answer, a flag in it is the answer.

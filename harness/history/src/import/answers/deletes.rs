@@ -356,9 +356,9 @@ impl<'a> Reading<'a> {
             .all(|&(key, value, is_part)| key == value || is_part && took_effect(value) == Some(true))
             && values.iter().any(|&(key, value, is_part)| !is_part || !written.contains(&(key, value)));
         let said = || answers.iter().map(|(_, (_, answer))| *answer).filter(|it| !it.is_nil());
-        let word = |answer: &Value| {
-            took_effect(answer).filter(|_| answer.as_str().is_some_and(|it| it.parse::<i64>().is_err()))
-        };
+        let is_word =
+            |text: &str| ["true", "false", "yes", "no"].iter().any(|it| text.eq_ignore_ascii_case(it));
+        let word = |answer: &Value| took_effect(answer).filter(|_| answer.as_str().is_some_and(is_word));
         let mut reading = Reading {
             notation,
             written,

@@ -51,6 +51,7 @@ pub(super) fn settle(
     }
     deletes::drop_ignored(history, notation);
     counts::settle(history, notation);
+    history.clues.vague_refusal = may_have_maps.then(|| declined::vague_refusal(history, notation)).flatten();
     cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;

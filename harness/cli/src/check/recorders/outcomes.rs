@@ -494,3 +494,50 @@ fn a_word_for_failure_does_not_say_what_was_found() {
         );
     }
 }
+
+/// The verdict of calls of one client. Each has a function, a key, an argument and an answer.
+fn of_calls(calls: &Json, flags: &str) -> Result<super::Valid, String> {
+    let record = |(at, call): (i64, &Json)| json!({"f": call[0], "key": call[1], "input": call[2], "output": call[3], "start": 2 * at, "end": 2 * at + 1});
+    super::valid(
+        &super::lines((0..).zip(calls.as_array().unwrap()).map(record).collect()),
+        &format!("--model ordered-map {flags}"),
+    )
+}
+
+#[test]
+fn a_removed_value_may_sound_like_a_status() {
+    let calls = |last: &str| {
+        json!([
+            ["put", "a", "success", null],
+            ["put", "b", "queued", null],
+            ["del", "b", null, "queued"],
+            ["put", "b", "running", null],
+            ["del", "b", null, last]
+        ])
+    };
+    assert_eq!(
+        ["running", "success"].map(|it| of_calls(&calls(it), "")),
+        [Ok(super::Valid::Yes), Ok(super::Valid::No)]
+    );
+    let calls = json!([["put", "a", "later", null], ["del", "a", null, "later"], ["del", "b", null, "no"]]);
+    assert_eq!(of_calls(&calls, "--initial \"no\" --literal"), Ok(super::Valid::Yes));
+}
+
+#[test]
+fn an_update_may_answer_an_empty_value_or_the_version_0() {
+    let calls = json!([
+        ["put", "a", [1], null],
+        ["put-if-present", "a", [], []],
+        ["put-if-present", "b", [2], null],
+        ["get", "a", null, []]
+    ]);
+    assert_eq!(of_calls(&calls, ""), Ok(super::Valid::Yes));
+    let calls = json!([
+        ["put", "a", 5, null],
+        ["put-if-present", "a", 6, 0],
+        ["put-if-present", "a", 7, 2],
+        ["get", "a", null, 7]
+    ]);
+    assert!(of_calls(&calls, "--ignore-answers put-if-present").unwrap_err().contains("0=ok"));
+    assert_eq!(of_calls(&calls, "--ignore-answers put-if-present --status 0=ok"), Ok(super::Valid::Yes));
+}

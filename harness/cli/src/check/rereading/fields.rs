@@ -70,7 +70,7 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
         offer(EITHER, Some(renames.notation.keeping_keys()), has_more_keys, advice);
     }
     let advice = "an ignored answer counts as a success. If some are errors or refusals, pass --status ANSWER=fail, =info or =not-found for \
-                  each; if none is, --literal";
+                  each; if a version is 0, --status 0=ok; otherwise --literal";
     offer(VIOLATION, renames.notation.doubting_ignored(), has_other_answers, advice.to_owned());
     if let Some(word) = &clues.vague_refusal {
         let advice = format!(

@@ -48,6 +48,8 @@ enum Said {
 struct Reading<'a> {
     notation: &'a Notation,
     written: FxHashSet<(&'a Value, &'a Value)>,
+    /// The values of all keys, with the initial one.
+    values: FxHashSet<&'a Value>,
     /// What it means that a delete has no answer: whether there was a row, if anything.
     silence: Option<bool>,
     /// Whether the values in answers only repeat the key, or the flag beside them.
@@ -361,6 +363,7 @@ impl<'a> Reading<'a> {
         let word = |answer: &Value| took_effect(answer).filter(|_| answer.as_str().is_some_and(is_word));
         let mut reading = Reading {
             notation,
+            values: written.iter().map(|(_, value)| *value).chain([&notation.initial]).collect(),
             written,
             silence: None,
             are_echoes,
@@ -375,7 +378,9 @@ impl<'a> Reading<'a> {
         let (values, unfound) = (of(Said::Value), of(Said::Unfound));
         let refuse = |op: &Op<'_>, why: &str| Err(unclear(op, &format!("{why}; {ADVICE}")));
         let no = of(Said::No);
-        if let Some((op, _)) = no.iter().find(|(_, pair)| reading.written.contains(pair)) {
+        if let Some((op, _)) = no.iter().find(|(_, pair)| {
+            reading.written.contains(pair) || pair.1.as_str().is_some() && *pair.1 == notation.initial
+        }) {
             return refuse(op, "this may be the old value, or mean that there was no row");
         }
         let has_been_found = !of(Said::Clear).is_empty() || !values.is_empty();
@@ -390,7 +395,10 @@ impl<'a> Reading<'a> {
             );
         }
         let are_flags = !values.is_empty() && values.iter().all(|(_, (_, answer))| is_count(answer));
-        let old = Vec::from_iter(values.iter().filter(|(_, pair)| reading.written.contains(pair)));
+        let is_old = |pair: &(&Value, &Value)| {
+            reading.written.contains(pair) || pair.1.as_str().is_some() && *pair.1 == notation.initial
+        };
+        let old = Vec::from_iter(values.iter().filter(|(_, pair)| is_old(pair)));
         let is_declared =
             notation.status_of("0") == Some(NOT_FOUND) || notation.status_of("1") == Some(FOUND);
         let (zero, one) = (Value::Int(0), Value::Int(1));
@@ -417,11 +425,9 @@ impl<'a> Reading<'a> {
                 .unwrap_or(&values[0]);
             return refuse(&strange.0, "this is no flag, and most such answers are no values of their keys");
         }
-        let texts: FxHashSet<&Value> = reading.written.iter().map(|(_, value)| *value).collect();
         let is_message = |answer: &Value| {
             answer.as_str().is_some_and(|text| !text.contains(|c: char| c.is_ascii_digit()))
-                && !texts.contains(answer)
-                && *answer != notation.initial
+                && !reading.values.contains(answer)
         };
         if let Some((op, _)) = values.iter().find(|(_, (_, answer))| is_message(answer)) {
             return refuse(op, "nobody writes this, so it may be a status");
@@ -499,6 +505,8 @@ impl<'a> Reading<'a> {
             }
             Value::Map(parts) if parts.is_empty() => Said::Nothing,
             _ if is(&[""]) => Said::Nothing,
+            // A word that is written is a value, even if this key never had it.
+            Value::Str(_) if self.values.contains(answer) && !self.notation.names(answer) => Said::Value,
             _ if is(&DONE) => Said::Yes,
             _ if is(&["false", "no"]) || self.notation.says_absent(&answer.as_map_key()) => Said::No,
             _ => Said::Value,

@@ -28,8 +28,8 @@ pub(super) fn doubt(history: &mut History, notation: &Notation) {
     let ends = [answers.keys().min(), answers.keys().max()];
     let may_be_error = |op: &&Op<'_>| match took_effect(op.output) {
         Some(true) => false,
-        // An update that says no has been read as refused.
-        Some(false) if is_update(op.f) => false,
+        // An update that says no has been read as refused, but 0 may be the first version.
+        Some(false) if is_update(op.f) => op.output.as_int().is_some() && !forms.is_empty(),
         _ if op.output.is_nil() => answers.len() > 1,
         _ => answers[op.output] > 1 || forms.len() > 1 || ends.contains(&Some(&op.output)),
     };

@@ -17,9 +17,17 @@ const UNCLEAR: &str = "this does not say whether it has written. Record true or 
 /// Makes a transaction of each that may have succeeded, and a read of each refusal.
 pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
     let updates = || history.ops_of(|f| is_update(&history.functions()[usize::from(f)]));
-    let is_blank = |op: &Op<'_>| {
-        op.output.is_nil() || op.output.as_list() == Some(&[]) || op.output.as_map() == Some(&[])
-    };
+    let is_empty = |op: &Op<'_>| op.output.as_list() == Some(&[]) || op.output.as_map() == Some(&[]);
+    let is_blank = |op: &Op<'_>| op.output.is_nil() || is_empty(op) && op.output != op.input;
+    if let Some(op) = updates()
+        .find(|op| is_empty(op) && !is_blank(op))
+        .filter(|op| updates().any(|it| it.output == op.output && is_blank(&it)))
+    {
+        return Err(unclear(
+            &op,
+            "this may be the value that it has written, or mean no row. Record true or false",
+        ));
+    }
     let said = || updates().filter(|op| op.outcome == Outcome::Ok && !is_blank(op));
     // `RETURNING` answers the new value, which may be 0.
     let are_flags =
@@ -28,7 +36,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         history.meta(op.index as usize).is_some_and(|it| it.error.as_deref() == Some(UNMATCHED))
     };
     let said_flag = |op: &Op<'_>| {
-        if op.output == op.input && !are_flags {
+        if op.output == op.input && (!are_flags || is_empty(op)) {
             Some(true)
         } else if op.output.as_list().is_some() {
             is_row_of(op.output, op.input).then_some(true)

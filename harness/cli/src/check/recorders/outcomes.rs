@@ -541,3 +541,27 @@ fn an_update_may_answer_an_empty_value_or_the_version_0() {
     assert!(of_calls(&calls, "--ignore-answers put-if-present").unwrap_err().contains("0=ok"));
     assert_eq!(of_calls(&calls, "--ignore-answers put-if-present --status 0=ok"), Ok(super::Valid::Yes));
 }
+
+#[test]
+fn a_status_of_a_delete_may_be_written_too() {
+    let calls = |last: &str| {
+        json!([
+            ["put", "a", "deleted", null],
+            ["put", "a", "active", null],
+            ["del", "a", null, "deleted"],
+            ["del", "a", null, last]
+        ])
+    };
+    assert_eq!(
+        ["not_found", "deleted"]
+            .map(|it| of_calls(&calls(it), "--status not_found=not-found --status deleted=found")),
+        [Ok(super::Valid::Yes), Ok(super::Valid::No)]
+    );
+    assert_eq!(of_calls(&calls("not_found"), ""), Ok(super::Valid::Yes));
+}
+
+#[test]
+fn a_structure_beside_counts_is_no_success() {
+    let calls = json!([["put", "a", 5, null], ["cas", "a", [5, 6], 1], ["cas", "a", [5, 7], 0], ["cas", "a", [6, 8], {"status": "failed", "reason": "locked"}], ["get", "a", null, 6]]);
+    assert!(of_calls(&calls, "").unwrap_err().contains("=fail"));
+}

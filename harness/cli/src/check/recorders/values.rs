@@ -594,3 +594,9 @@ fn a_tuple_in_the_column_of_keys_is_not_silently_another_key() {
     let table = "f,key,value,start,end\nput,\"('a', 1)\",5,0,1\ntxn,,\"[('r', ('a', 1), 5)]\",2,3\n";
     assert!(valid(table, "--initial null").unwrap_err().contains("is no JSON"));
 }
+
+#[test]
+fn a_flag_of_python_is_not_silently_two_values() {
+    let table = "f,key,input,output,start,end\nput,a,True,,0,1\ncas,a,\"[True, False]\",ok,2,3\n";
+    assert!(valid(table, "--initial null").unwrap_err().contains("is no JSON"));
+}

@@ -314,9 +314,9 @@ fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
     if tags.len() > 1 {
         return false;
     }
-    // A reply may leave out its flag where that is false.
+    // Beside plain flags, a structure is an error, or a reply that leaves out a false flag.
     if said.iter().any(|op| op.output.as_map().is_some())
-        && said.iter().any(|op| *op.output == Value::Bool(true))
+        && said.iter().any(|op| took_effect(op.output) == Some(true))
     {
         return false;
     }

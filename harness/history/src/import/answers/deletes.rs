@@ -50,6 +50,8 @@ struct Reading<'a> {
     written: FxHashSet<(&'a Value, &'a Value)>,
     /// The values of all keys, with the initial one.
     values: FxHashSet<&'a Value>,
+    /// Whether some delete answers a written value that is no word for success. Otherwise such words are statuses.
+    has_values: bool,
     /// What it means that a delete has no answer: whether there was a row, if anything.
     silence: Option<bool>,
     /// Whether the values in answers only repeat the key, or the flag beside them.
@@ -361,9 +363,16 @@ impl<'a> Reading<'a> {
         let is_word =
             |text: &str| ["true", "false", "yes", "no"].iter().any(|it| text.eq_ignore_ascii_case(it));
         let word = |answer: &Value| took_effect(answer).filter(|_| answer.as_str().is_some_and(is_word));
+        let held = FxHashSet::from_iter(written.iter().map(|(_, value)| *value).chain([&notation.initial]));
+        let is_status = |answer: &Value| {
+            answer.as_str().is_some_and(|text| {
+                DONE.iter().any(|it| text.eq_ignore_ascii_case(it)) || notation.says_absent(text)
+            })
+        };
         let mut reading = Reading {
             notation,
-            values: written.iter().map(|(_, value)| *value).chain([&notation.initial]).collect(),
+            has_values: said().any(|it| held.contains(it) && !is_status(it)),
+            values: held,
             written,
             silence: None,
             are_echoes,
@@ -492,6 +501,7 @@ impl<'a> Reading<'a> {
             }
             _ if self.are_words && took_effect(answer) == Some(true) => Said::Yes,
             _ if self.are_words => Said::No,
+            _ if !self.has_values && is(&DONE) => Said::Yes,
             _ if self.written.contains(&(key, answer)) => Said::Value,
             _ if *answer == was_found(false) && !self.notation.says_absent(&answer.as_map_key()) => {
                 Said::Unfound
@@ -506,7 +516,11 @@ impl<'a> Reading<'a> {
             Value::Map(parts) if parts.is_empty() => Said::Nothing,
             _ if is(&[""]) => Said::Nothing,
             // A word that is written is a value, even if this key never had it.
-            Value::Str(_) if self.values.contains(answer) && !self.notation.names(answer) => Said::Value,
+            Value::Str(_)
+                if self.has_values && self.values.contains(answer) && !self.notation.names(answer) =>
+            {
+                Said::Value
+            }
             _ if is(&DONE) => Said::Yes,
             _ if is(&["false", "no"]) || self.notation.says_absent(&answer.as_map_key()) => Said::No,
             _ => Said::Value,

@@ -89,6 +89,9 @@ pub(super) fn read(
         table.notation.name(name) == *name && table.columns.iter().any(|it| it.0.trim_matches('"') == *name)
     });
     finished.history.clues.respelled = table.respelled.take();
+    if table.has_bare_flags && table.has_inner_flags {
+        table.unparsed.get_or_insert_with(|| "`True` or `False`".to_owned());
+    }
     let has_inner_keys =
         finished.history.functions().iter().any(|f| &**f == "txn" || crate::names::is_ranged(f));
     finished.history.clues.unparsed = table
@@ -123,6 +126,9 @@ struct Table {
     respelled: Option<String>,
     spelled_key: Option<String>,
     has_structures: bool,
+    /// Python's `True` is a text in a cell of its own, and a flag within a structure.
+    has_bare_flags: bool,
+    has_inner_flags: bool,
     /// A cell that looks like a structure, but is read as a text.
     unparsed: Option<String>,
     /// A key in Python's notation. It is a text here, but a list within a step or a range.
@@ -250,7 +256,10 @@ impl Table {
             }
             let is_value =
                 matches!(field, Field::Value | Field::Input | Field::Output | Field::Old | Field::New);
+            self.has_bare_flags |= is_value && *field != Field::Output && matches!(text, "True" | "False");
             if is_value && python::looks_so(text) {
+                self.has_inner_flags |=
+                    (text.contains("True") || text.contains("False")) && !python::is_json(text);
                 match python::is_json(text) || python::as_json(text).is_some() {
                     true => self.has_structures = true,
                     false => _ = self.unparsed.get_or_insert_with(|| excerpt(text.as_bytes())),

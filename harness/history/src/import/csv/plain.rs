@@ -75,6 +75,8 @@ impl Rows {
                 b"null" => Value::Nil,
                 b"true" => Value::Bool(true),
                 b"false" => Value::Bool(false),
+                // The general reader notes Python's flags.
+                b"True" | b"False" => return None,
                 word => pool.name(str::from_utf8(word).ok()?),
             }),
             _ => Some(Value::Nil),

@@ -78,9 +78,17 @@ fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Optio
     (history.len() >= HABIT_MIN).then_some(())?;
     let ways: [(&str, Convert); _] = [
         ("as numbers", |key| {
-            key.as_str().and_then(|it| it.parse().ok()).map_or_else(|| key.clone(), Value::Int)
+            let number =
+                |text: &str| text.parse().map(Value::Int).ok().or_else(|| Value::float(text.parse().ok()?));
+            key.as_str().and_then(number).unwrap_or_else(|| key.clone())
         }),
-        ("as texts", |key| key.as_int().map_or_else(|| key.clone(), |it| Value::str(it.to_string()))),
+        ("as texts", |key| {
+            if key.as_int().is_some() || key.as_float().is_some() {
+                Value::str(key.to_string())
+            } else {
+                key.clone()
+            }
+        }),
         ("without the case of ASCII letters", |key| in_text(key, str::to_ascii_lowercase)),
         ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
         ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
@@ -211,7 +219,7 @@ fn signed_remainders(history: &History, is_valid: impl Fn(&History) -> bool) -> 
 }
 
 /// A list in which `new` has replaced the items, by their places. Any other value stays.
-fn each(list: &Value, new: impl Fn(usize, &Value) -> Value) -> Value {
+pub(super) fn each(list: &Value, new: impl Fn(usize, &Value) -> Value) -> Value {
     let replaced =
         |items: &[Value]| Value::list(Vec::from_iter(items.iter().enumerate().map(|(at, it)| new(at, it))));
     list.as_list().map_or_else(|| list.clone(), replaced)

@@ -3,6 +3,7 @@
 mod arguments;
 mod collations;
 mod conventions;
+mod deletes;
 mod errors;
 #[cfg(test)]
 mod form_tests;
@@ -22,7 +23,6 @@ mod strange;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashSet;
 use std::time::Duration;
 
 use squall_checkers::internal::only_for_verdict;
@@ -114,11 +114,11 @@ pub(super) fn settle(
         (true, &arguments::values_of_two_types),
         (true, &reads::expected_versions),
         (true, &reads::expected_defaults),
-        (true, &|history| refusals::unasked_deletes(history, origins, is_valid)),
+        (true, &|history| deletes::unasked(history, origins, is_valid)),
         (true, &|history| refusals::inverted(history, is_valid)),
         (true, &|history| arguments::assigned_processes(history, by)),
-        (true, &|history| refusals::constant(history, origins, "delete")),
-        (true, &|history| refusals::constant(history, origins, "cas")),
+        (true, &|history| deletes::never_finding(history, origins)),
+        (true, &refusals::silent_conditions),
         (!is_of_jepsen(history), &refusals::unchanged_rows),
         (true, &arguments::answers_of_reads),
         (is_counter, &|history| arguments::sums_as_amounts(history, is_valid)),
@@ -179,7 +179,8 @@ pub(super) fn settle(
         (!case.ignores("generate"), &arguments::wrapped_ids),
         (!is_of_jepsen(history) && has_errors(history), &errors::rejected_changes),
         (has_errors(history), &|history| errors::missed_updates(history, origins, |f| case.ignores(f))),
-        (!case.ignores("delete"), &|history| silent_deletes(history, origins)),
+        (!case.ignores("delete"), &|history| deletes::silent(history, origins)),
+        (!case.ignores("delete"), &deletes::silent_steps),
         (!case.ignores("insert"), &errors::conditional_inserts),
         (!case.ignores("cas") && has_errors(history), &reads::unmatched),
         (!case.ignores("add"), &|history| declined_amounts(history, is_counter)),
@@ -358,29 +359,6 @@ fn declined_amounts(history: &History, is_counter: bool) -> Option<Doubt> {
             "the history is valid only if changes count that answer false, such as operation #{}. Pass --status false=fail if they should not, \
              or --status false=ok",
             first.index
-        ),
-    })
-}
-
-/// Where some deletes answer, one that does not may have left out its default: that there was no row.
-fn silent_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
-    let is_named = |f: &str| usual_name(&plain_name(f)) == Some("delete");
-    let is_delete = origins.has(is_named).then(|| origins.those(is_named))?;
-    let deletes =
-        || history.ops().filter(|op| op.outcome == Outcome::Ok && is_delete(op) && op.f != "remove");
-    let answering: HashSet<&str> =
-        deletes().filter(|op| !op.output.is_nil()).map(|op| origins.name(&op)).collect();
-    let is_silent =
-        |op: &Op<'_>| op.output.is_nil() && !op.key.is_nil() && answering.contains(origins.name(op));
-    let first = answering.iter().next().and_then(|_| deletes().find(is_silent))?;
-    let read = |op: &Op<'_>| (op.outcome == Outcome::Ok && is_silent(op)).then(|| reads::read_of_nothing(op));
-    Some(Doubt {
-        other: rewritten(history, read),
-        advice: format!(
-            "operation #{}, `{}`, answers nothing where others answer, and the history is valid only if it may have found a row. Pass --status \
-             null=not-found if no answer means no row, or else --status null=ok",
-            first.index,
-            origins.name(&first)
         ),
     })
 }

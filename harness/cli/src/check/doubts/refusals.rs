@@ -4,17 +4,17 @@
 
 use std::collections::BTreeMap;
 
-use squall_history::internal::{answered, failed, unanswered, was_found, with_values};
+use squall_history::internal::{failed, unanswered, was_found, with_values};
 use squall_history::{History, Op, Outcome, Value};
 
 use super::strange::{CHANGES, without_stamps};
-use super::{Doubt, SYSTEMATIC};
+use super::{Doubt, SYSTEMATIC, deletes};
 use crate::check::answers::{Meaning, Origins, is_done};
 
 /// A function with more forms of answers returns values.
 const FORMS_MAX: usize = 6;
 /// With fewer answers, another meaning may fit by chance.
-const ANSWERS_MIN: usize = 10;
+pub(super) const ANSWERS_MIN: usize = 10;
 
 /// Ways to say what an answer has in common with others of its kind.
 const FORMS: [fn(&Op<'_>) -> String; 4] = [
@@ -126,23 +126,31 @@ fn are_owners(ops: &[Op<'_>]) -> bool {
 /// Exit codes and functions of C answer 0 for a success, and 1 otherwise.
 pub(super) fn inverted(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
     let found = was_found(true);
-    let opposite = |op: &Op<'_>| match op.f {
-        _ if op.outcome != Outcome::Ok => None,
-        "cas" if op.output == op.input => Some("mismatch".into()),
-        "cas" => Some(op.input.clone()),
-        "delete" if *op.output == found => Some(false.into()),
-        "delete" if *op.output == Value::Bool(false) => Some(found.clone()),
-        _ => None,
+    let no_row = Value::Bool(false);
+    let of_conditions = |history: &History| {
+        let calls = || history.ops().filter(|op| op.f == "cas" && op.outcome == Outcome::Ok);
+        calls()
+            .nth(ANSWERS_MIN - 1)
+            .and_then(|_| calls().find(|op| op.output.as_str() == Some("mismatch")))?;
+        let opposite = |op: &Op<'_>| if op.output == op.input { "mismatch".into() } else { op.input.clone() };
+        Some(with_values(history, |op| {
+            (op.f == "cas").then(|| [op.key.clone(), op.input.clone(), opposite(op)])
+        }))
     };
-    [&["cas"][..], &["delete"], &["cas", "delete"]].into_iter().find_map(|functions| {
-        let calls = || history.ops().filter(|op| functions.contains(&op.f));
-        calls().filter_map(|op| opposite(&op)).nth(ANSWERS_MIN - 1)?;
-        calls().find(|op| op.output.as_str() == Some("mismatch") || *op.output == Value::Bool(false))?;
-        let other = with_values(history, |op| Some([op.key.clone(), op.input.clone(), opposite(op).filter(|_| functions.contains(&op.f))?]));
+    let of_deletes = |history: &History| {
+        let flags = || deletes::answers(history).map(|it| it.1).filter(|it| [&found, &no_row].contains(it));
+        flags().nth(ANSWERS_MIN - 1).and_then(|_| flags().find(|it| **it == no_row))?;
+        Some(deletes::with_answers(history, |_, it| {
+            (*it == found).then(|| no_row.clone()).or((*it == no_row).then(|| found.clone()))
+        }))
+    };
+    let conditions = history.function("cas").and_then(|_| of_conditions(history));
+    let both = conditions.as_ref().and_then(of_deletes);
+    [("cas", conditions), ("delete", of_deletes(history)), ("cas", both)].into_iter().find_map(|(f, other)| {
+        let other = other?;
         let advice = format!(
-            "the history is valid only if every answer of `{}` means its opposite, as an exit code does. If so, record true for a success and \
-             false otherwise; if not, pass --literal",
-            functions[0]
+            "the history is valid only if every answer of `{f}` means its opposite, as an exit code does. If so, record true for a success and \
+             false otherwise; if not, pass --literal"
         );
         is_valid(&other).then_some(Doubt { other, advice })
     })
@@ -165,51 +173,12 @@ pub(super) fn unchanged_rows(history: &History) -> Option<Doubt> {
     Some(Doubt { other: super::reads::without(history, idle()), advice })
 }
 
-/// A delete answers the removed value only if it is asked to, as with etcd's `prev_kv`. Otherwise its null says nothing.
-pub(super) fn unasked_deletes(
-    history: &History,
-    origins: &Origins,
-    is_valid: impl Fn(&History) -> bool,
-) -> Option<Doubt> {
-    let deletes = || {
-        history
-            .ops()
-            .filter(|op| op.f == "delete" && op.outcome == Outcome::Ok && origins.name(op) != "getdel")
-    };
-    history.function("delete")?;
-    deletes().find(|op| matches!(op.output.as_map(), Some([(name, _)]) if name.as_str() == Some("value")))?;
-    let blank =
-        Vec::from_iter(deletes().filter(|op| op.output.as_bool() == Some(false)).map(|op| op.index as usize));
-    let advice = format!(
-        "the history is valid only if deletes that answer no value, such as #{}, remove a row all the same. If they have not asked for it, \
-         pass --status null=ok; if they have, --literal",
-        blank.get(ANSWERS_MIN - 1)?
-    );
-    Some(Doubt { other: answered(history, &blank, &true.into()), advice }).filter(|it| is_valid(&it.other))
-}
-
-/// An answer that never varies may be none: `--status null=not-found` also reaches deletes that are silent, and SQL's `execute` returns nothing.
-pub(super) fn constant(history: &History, origins: &Origins, f: &str) -> Option<Doubt> {
-    let (said, advice) = match f {
-        "delete" => (
-            false.into(),
-            "no delete finds a row, yet they remove rows. If their answers say nothing, record true for each",
-        ),
-        _ => (
-            Value::Nil,
-            "every conditional write answers null, which is read as success. If some did not write, record true or false",
-        ),
-    };
-    let calls = Vec::from_iter(
-        history.ops().filter(|op| op.f == f && op.outcome == Outcome::Ok && origins.name(op) != "getdel"),
-    );
-    let indices = || Vec::from_iter(calls.iter().map(|op| op.index as usize));
-    (calls.len() >= ANSWERS_MIN && calls.iter().all(|op| *op.output == said)).then(|| Doubt {
-        other: if f == "delete" {
-            answered(history, &indices(), &true.into())
-        } else {
-            unanswered(history, &indices())
-        },
-        advice: format!("{advice}; if not, pass --literal"),
+/// SQL's `execute` returns nothing, whether its condition held or not.
+pub(super) fn silent_conditions(history: &History) -> Option<Doubt> {
+    let calls = Vec::from_iter(history.ops().filter(|op| op.f == "cas" && op.outcome == Outcome::Ok));
+    let advice = "every conditional write answers null, which is read as success. If some did not write, record true or false; if not, pass --literal";
+    (calls.len() >= ANSWERS_MIN && calls.iter().all(|op| op.output.is_nil())).then(|| Doubt {
+        other: unanswered(history, &Vec::from_iter(calls.iter().map(|op| op.index as usize))),
+        advice: advice.to_owned(),
     })
 }

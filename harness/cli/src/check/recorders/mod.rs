@@ -1,6 +1,7 @@
 //! Seeded stores, sound and with one bug, as careless recorders write them. The sound twin is never invalid, and the other never valid.
 
 mod outcomes;
+mod steps;
 mod stores;
 mod times;
 mod values;

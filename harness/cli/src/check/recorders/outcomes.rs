@@ -565,3 +565,18 @@ fn a_structure_beside_counts_is_no_success() {
     let calls = json!([["put", "a", 5, null], ["cas", "a", [5, 6], 1], ["cas", "a", [5, 7], 0], ["cas", "a", [6, 8], {"status": "failed", "reason": "locked"}], ["get", "a", null, 6]]);
     assert!(of_calls(&calls, "").unwrap_err().contains("=fail"));
 }
+
+#[test]
+fn a_count_of_an_update_may_equal_its_document() {
+    let [none, one] = [json!({"count": 0}), json!({"count": 1})];
+    let calls = json!([["put-if-present", "a", none, none], ["put-if-present", "a", {"count": 5}, none], ["get", "a", null, null],
+        ["put", "a", {"count": 7}, null], ["put-if-present", "a", {"count": 8}, one]]);
+    assert_eq!(of_calls(&calls, ""), Ok(super::Valid::Yes));
+}
+
+#[test]
+fn floats_may_be_compared_as_texts() {
+    let mut calls = vec![json!(["put", 2.5, 1, null]), json!(["put", 10.25, 2, null])];
+    calls.extend(vec![json!(["scan", null, {"from": 0.5, "to": 99.5, "limit": 1}, [[10.25, 2]]]); 30]);
+    assert!(of_calls(&json!(calls), "").unwrap_err().contains("as texts"));
+}

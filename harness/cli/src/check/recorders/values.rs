@@ -508,13 +508,13 @@ fn inclusive_bounds_are_asked_about_beside_leftovers_and_collations() {
 
 #[test]
 fn scans_of_one_row_may_show_another_order_unless_plain_keys_are_wrong_too() {
-    let mut rows = vec![(json!("9.5"), json!(1)); 30];
-    rows.push((json!("20.5"), json!(1)));
+    let mut rows = vec![(json!("9.5.0"), json!(1)); 30];
+    rows.push((json!("20.5.0"), json!(1)));
     let first = |from: &str, key: &str| json!(["scan", {"from": from, "limit": 1}, [[key, 1]]]);
-    let text = rows_then(&rows, &first("9.6", "20.5"));
+    let text = rows_then(&rows, &first("9.6.0", "20.5.0"));
     assert!(valid(&text, "").unwrap_err().contains("may follow from a collation"));
-    let more = json!({"f": "txn", "value": [first("9.6", "9.5")], "start": 90, "end": 91});
-    let added = json!({"f": "txn", "value": [["w", "9.6", 1]], "start": 88, "end": 89});
+    let more = json!({"f": "txn", "value": [first("9.6.0", "9.5.0")], "start": 90, "end": 91});
+    let added = json!({"f": "txn", "value": [["w", "9.6.0", 1]], "start": 88, "end": 89});
     assert_eq!(valid(&format!("{text}{added}\n{more}\n"), ""), Ok(Valid::No));
 }
 

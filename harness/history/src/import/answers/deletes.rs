@@ -328,8 +328,17 @@ fn removes_a_last_value(history: &History, known: &Functions, notation: &Notatio
 
 /// The number in an answer such as `{"deleted": 1}`, or else the answer.
 pub(super) fn count_in(answer: &Value) -> &Value {
+    let is_count = |name: &Value| COUNTS.contains(&&*plain_name(&name.as_map_key()));
+    // MongoDB and SQLite's drivers add these to every count.
+    let says_nothing = |(name, part): &(Value, Value)| match &*plain_name(&name.as_map_key()) {
+        "acknowledged" => *part == Value::Bool(true),
+        name => name == "last-insert-rowid",
+    };
     match answer.as_map() {
-        Some([(name, count)]) if COUNTS.contains(&&*plain_name(&name.as_map_key())) => count,
+        Some([(name, count)]) if is_count(name) => count,
+        Some([(name, count), other] | [other, (name, count)]) if is_count(name) && says_nothing(other) => {
+            count
+        }
         _ => answer,
     }
 }
@@ -432,7 +441,10 @@ impl<'a> Reading<'a> {
                 .iter()
                 .find(|(_, pair)| !reading.written.contains(pair) && !is_count(pair.1))
                 .unwrap_or(&values[0]);
-            return refuse(&strange.0, "this is no flag, and most such answers are no values of their keys");
+            return refuse(
+                &strange.0,
+                "this is no flag, and most such answers are no values of their keys (for revisions, pass --ignore-answers delete)",
+            );
         }
         let is_message = |answer: &Value| {
             answer.as_str().is_some_and(|text| !text.contains(|c: char| c.is_ascii_digit()))
@@ -445,7 +457,10 @@ impl<'a> Reading<'a> {
         if let Some((op, _)) =
             values.first().filter(|_| are_numbers && !removes_a_last_value(history, known, notation))
         {
-            return refuse(op, "no delete answers the last value of its key, so this may be a revision");
+            return refuse(
+                op,
+                "no delete answers the last value of its key, so this may be a revision (then pass --ignore-answers delete)",
+            );
         }
         let counts_none = are_flags && values.iter().any(|(_, (_, answer))| *count_in(answer) == zero);
         let has_yes = !of(Said::Yes).is_empty();

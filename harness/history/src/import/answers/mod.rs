@@ -16,6 +16,7 @@ mod probes;
 mod ranges;
 mod rows;
 mod statuses;
+mod steps;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -46,6 +47,7 @@ pub(super) fn settle(
         deletes::of_bare_successes(history);
     }
     name_steps(history);
+    steps::settle(history, notation, may_have_maps)?;
     if notation.doubts_ignored {
         ignored::doubt(history, notation);
     }

@@ -31,7 +31,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
     let said = || updates().filter(|op| op.outcome == Outcome::Ok && !is_blank(op));
     // `RETURNING` answers the new value, which may be 0.
     let are_flags =
-        said().any(|op| op.output != op.input) && said().all(|op| took_effect(op.output).is_some());
+        said().any(|op| op.output != op.input) && said().all(|op| took_effect(count_in(op.output)).is_some());
     let is_unmatched = |op: &Op<'_>| {
         history.meta(op.index as usize).is_some_and(|it| it.error.as_deref() == Some(UNMATCHED))
     };

@@ -5,6 +5,8 @@ use std::collections::{HashMap, HashSet};
 
 use squall_history::internal::with_values;
 use squall_history::{History, Op, Value};
+use unicode_normalization::UnicodeNormalization as _;
+use unicode_normalization::char::is_combining_mark;
 
 use super::conventions::{is_ranged, scans, steps};
 use super::reads::{loosely, without};
@@ -60,12 +62,19 @@ fn without_case(history: &History) -> Option<Doubt> {
 /// Gives a key another form.
 type Convert = fn(&Value) -> Value;
 
-/// What locales compare first: the digits, and the small Latin letters without their accents.
+/// What locales compare first: the digits, and the small letters without their accents.
 pub(super) fn letters(text: &str) -> String {
-    const ALIKE: [&str; 8] = ["aàáâãäå", "cç", "eèéêë", "iìíîï", "nñ", "oòóôõöø", "uùúûü", "yýÿ"];
-    let plain =
-        |c: char| ALIKE.iter().find(|it| it.contains(c)).and_then(|it| it.chars().next()).unwrap_or(c);
-    text.to_lowercase().chars().filter(|c| c.is_alphanumeric()).map(plain).collect()
+    // Unicode does not decompose these.
+    const ALIKE: [(char, &str); 8] =
+        [('ß', "ss"), ('æ', "ae"), ('œ', "oe"), ('ø', "o"), ('ł', "l"), ('đ', "d"), ('ð', "d"), ('ı', "i")];
+    let bare = text.nfkd().filter(|&c| c.is_alphanumeric() && !is_combining_mark(c));
+    bare.flat_map(char::to_lowercase).fold(String::new(), |mut letters, c| {
+        match ALIKE.iter().find(|it| it.0 == c) {
+            Some((_, plain)) => letters.push_str(plain),
+            None => letters.push(c),
+        }
+        letters
+    })
 }
 
 fn in_text(key: &Value, new: fn(&str) -> String) -> Value {
@@ -99,12 +108,18 @@ fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Optio
     ];
     let (keys, has_ranges) =
         (HashSet::<&Value>::from_iter(all_steps(history).map(|step| step.1)), has_ranges(history));
-    let values = selected_values(history).unwrap_or_default();
+    let (values, expected) = (selected_values(history).unwrap_or_default(), compared_values(history));
     ways.into_iter().find_map(|(how, convert)| {
         let changed = |all: &HashSet<&Value>| all.iter().copied().filter(|it| convert(it) != **it).min().cloned();
-        let are_shared = || HashSet::<_>::from_iter(keys.iter().copied().map(convert)).len() < keys.len();
+        let shared = |all: &HashSet<&Value>| {
+            let mut forms = HashMap::<Value, usize>::new();
+            all.iter().for_each(|it| *forms.entry(convert(it)).or_default() += 1);
+            all.iter().copied().filter(|it| convert(it) != **it && forms[&convert(it)] > 1).min().cloned()
+        };
+        let shared_key = shared(&keys);
         let of_keys = |history: &History| with_values(history, |op| Some(with_keys(op, convert)));
-        let (key, value) = (changed(&keys).filter(|_| has_ranges || are_shared()), changed(&values));
+        let key = shared_key.clone().or_else(|| changed(&keys).filter(|_| has_ranges));
+        let value = changed(&values).or_else(|| shared(&expected));
         let ask = |what: &str, example: &Value, other: History| {
             let advice = format!(
                 "the history is valid only if {what} such as {example} are compared {how}. If they should be, record them and the bounds in \
@@ -114,7 +129,7 @@ fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Optio
         };
         // If reads show that two keys share a row, the scans may follow further rules.
         let shows_shared_rows = |key: &Value| {
-            let unscanned = are_shared().then(|| without(history, scans(history).map(|it| it.op)))?;
+            let unscanned = shared_key.as_ref().map(|_| without(history, scans(history).map(|it| it.op)))?;
             (has_ranges && !is_valid(&unscanned)).then(|| ask("keys", key, of_keys(&unscanned)))?
         };
         let by_keys = key.as_ref().and_then(|key| ask("keys", key, of_keys(history)).or_else(|| shows_shared_rows(key)));
@@ -179,6 +194,17 @@ fn selected_values(history: &History) -> Option<HashSet<&Value>> {
         all_steps(history).filter(|step| matches!(step.0, "w" | "write" | "insert")).map(|step| step.2);
     let alone = history.ops().filter(|op| matches!(op.f, "write" | "insert" | "cas"));
     Some(in_steps.chain(alone.map(|op| op.input.as_pair().map_or(op.input, |it| it.1))).collect())
+}
+
+/// The values that are written or expected, if there are compare-and-sets.
+fn compared_values(history: &History) -> HashSet<&Value> {
+    let has_any = history.function("cas").is_some();
+    let changes = history.ops().take_while(|_| has_any).filter(|op| matches!(op.f, "write" | "cas"));
+    let values = changes.flat_map(|op| match op.input.as_pair().filter(|_| op.f == "cas") {
+        Some((old, new)) => [old, new],
+        None => [op.input; 2],
+    });
+    values.collect()
 }
 
 /// SQL converts a parameter to the type of its column, so that "1" and true select 1.

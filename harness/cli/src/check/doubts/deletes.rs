@@ -55,28 +55,26 @@ pub(super) fn silent(history: &History, origins: &Origins) -> Option<Doubt> {
     let read = |op: &Op<'_>| (op.outcome == Outcome::Ok && is_silent(op)).then(|| read_of_nothing(op));
     Some(Doubt {
         other: rewritten(history, read),
-        advice: of_silence(&format!("operation #{}, `{}`,", first.index, origins.name(&first))),
+        advice: format!(
+            "operation #{}, `{}`, answers nothing where others answer, and the history is valid only if it may have found a row. Pass --status \
+             null=not-found if no answer means no row, or else --status null=ok",
+            first.index,
+            origins.name(&first)
+        ),
     })
 }
 
-/// The same for the steps of transactions.
-pub(super) fn silent_steps(history: &History) -> Option<Doubt> {
-    history.function("txn")?;
-    let of_steps = || answers(history).filter(|(op, _)| op.f == "txn");
-    // Reading has made a transaction of each update, whose first step has always found its row.
-    let is_update =
-        |op: &Op<'_>| op.input == op.output && steps(op).len() == 2 && *steps(op)[0].2 == was_found(true);
-    of_steps().find(|(op, answer)| !answer.is_nil() && !is_update(op))?;
-    let (first, _) = of_steps().find(|(_, answer)| answer.is_nil())?;
-    let other = with_answers(history, |op, answer| (op.f == "txn" && answer.is_nil()).then(|| false.into()));
-    Some(Doubt { other, advice: of_silence(&format!("a delete of the transaction #{}", first.index)) })
+/// Reading has made a transaction of each update, whose first step has always found its row.
+pub(in crate::check) fn is_update(op: &Op<'_>) -> bool {
+    op.f == "txn"
+        && op.input == op.output
+        && matches!(steps(op)[..], [("delete", key, found), ("w", its, _)] if key == its && *found == was_found(true))
 }
 
-fn of_silence(delete: &str) -> String {
-    format!(
-        "{delete} answers nothing where others answer, and the history is valid only if it may have found a row. Pass --status \
-         null=not-found if no answer means no row, or else --status null=ok"
-    )
+/// Whether some deletes in transactions answer and others do not.
+pub(in crate::check) fn has_silent_steps(history: &History) -> bool {
+    let of_steps = || answers(history).filter(|(op, _)| op.f == "txn" && !is_update(op)).map(|it| it.1);
+    of_steps().any(|it| !it.is_nil()) && of_steps().any(Value::is_nil)
 }
 
 /// A delete answers the removed value only if it is asked to, as with etcd's `prev_kv`. Otherwise its null says nothing.

@@ -37,6 +37,7 @@ use super::choice::Case;
 use super::command::initial;
 use crate::timer::Timer;
 pub(super) use conventions::{has_scans, may_be_queue, steps};
+pub(super) use deletes::{has_silent_steps, is_update};
 pub(super) use errors::{bare_rejection, is_loss, without_request};
 pub(super) use ranges::with_upper_bounds;
 pub(super) use reads::{error, foreign_values, is_default};
@@ -180,7 +181,6 @@ pub(super) fn settle(
         (!is_of_jepsen(history) && has_errors(history), &errors::rejected_changes),
         (has_errors(history), &|history| errors::missed_updates(history, origins, |f| case.ignores(f))),
         (!case.ignores("delete"), &|history| deletes::silent(history, origins)),
-        (!case.ignores("delete"), &deletes::silent_steps),
         (!case.ignores("insert"), &errors::conditional_inserts),
         (!case.ignores("cas") && has_errors(history), &reads::unmatched),
         (!case.ignores("add"), &|history| declined_amounts(history, is_counter)),

@@ -5,6 +5,7 @@ mod steps;
 mod stores;
 mod times;
 mod values;
+mod versions;
 
 use serde_json::Value as Json;
 use squall_checkers::Valid;

@@ -147,3 +147,36 @@ fn a_silent_step_may_deny_a_row_that_it_removes() {
     let verdicts = ["not-found", "ok"].map(|it| valid(&history, &format!("--status null={it}")));
     assert_eq!(verdicts, [Ok(Valid::No), Ok(Valid::Yes)]);
 }
+
+#[test]
+fn a_step_that_only_reports_successes_may_report_a_missing_row() {
+    let history = |last: Json| {
+        let steps = [
+            json!([["w", "a", 1], ["delete", "a", true]]),
+            json!([["delete", "a", null]]),
+            json!([["delete", "a", last]]),
+        ];
+        lines(
+            (0..)
+                .zip(steps)
+                .map(|(at, it)| json!({"value": it, "start": 2 * at, "end": 2 * at + 1}))
+                .collect(),
+        )
+    };
+    assert_eq!(valid(&history(Json::Null), ""), Ok(Valid::Yes));
+    assert!(valid(&history(json!(true)), "").unwrap_err().contains("null=not-found"));
+}
+
+#[test]
+fn steps_may_answer_rows_or_defaults() {
+    let forms: [Answer; _] = [
+        |_, row, said| either(said, json!([row]), json!([])),
+        |_, row, said| either(said, json!([[row]]), json!([])),
+        |_, row, said| {
+            either(said, json!({"value": row, "found": true}), json!({"value": 0, "found": false}))
+        },
+    ];
+    for answer in forms {
+        super::judges(Store::Map("del"), recorder("del", answer, 2), "");
+    }
+}

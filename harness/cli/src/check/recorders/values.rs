@@ -567,7 +567,7 @@ fn a_step_may_store_null() {
 #[test]
 fn a_delete_may_be_declined_because_of_its_version() {
     let table = "f,key,input,output,version,start,end\nput,a,5,,,0,1\ndel,a,,false,7,2,3\nget,a,,5,,4,5\n";
-    assert!(valid(table, "").unwrap_err().contains("condition of a delete"));
+    assert!(valid(table, "").unwrap_err().contains("condition of a change"));
     assert_eq!(valid(table, "--ignore-field version"), Ok(Valid::No));
 }
 
@@ -599,4 +599,25 @@ fn a_tuple_in_the_column_of_keys_is_not_silently_another_key() {
 fn a_flag_of_python_is_not_silently_two_values() {
     let table = "f,key,input,output,start,end\nput,a,True,,0,1\ncas,a,\"[True, False]\",ok,2,3\n";
     assert!(valid(table, "--initial null").unwrap_err().contains("is no JSON"));
+}
+
+#[test]
+fn a_cas_and_keys_may_follow_a_collation() {
+    for (written, given) in [("ON", "on"), ("on ", "on"), ("Dvořák", "Dvorak"), ("Łódź", "lodz")] {
+        let by_value = [
+            json!({"f": "put", "key": "a", "input": written}),
+            json!({"f": "cas", "key": "a", "input": [given, "x"], "output": true}),
+        ];
+        let by_key =
+            [json!({"f": "put", "key": written, "input": 1}), json!({"f": "get", "key": given, "output": 1})];
+        for calls in [by_value, by_key] {
+            let timed = (0..40).zip(calls.iter().cycle().cloned()).map(|(at, mut it)| {
+                (it["start"], it["end"]) = (json!(2 * at), json!(2 * at + 1));
+                it
+            });
+            let text = lines(timed.collect());
+            assert!(valid(&text, "").unwrap_err().contains("are compared without"), "{text}");
+            assert_eq!(valid(&text, "--literal"), Ok(Valid::No));
+        }
+    }
 }

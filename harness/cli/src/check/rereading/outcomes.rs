@@ -9,7 +9,7 @@ use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 use super::{Other, SUCCESS, at_most_one};
 use crate::args::Renames;
 use crate::check::choice::Case;
-use crate::check::doubts::{SYSTEMATIC, error, is_of_jepsen, without_request};
+use crate::check::doubts::{SYSTEMATIC, error, has_silent_steps, is_of_jepsen, without_request};
 
 /// The history in which the calls of one function answer, if they may.
 type Change = fn(&History, &str) -> History;
@@ -22,7 +22,9 @@ pub(super) fn others<'a>(history: &History, case: Case<'_>, renames: &'a Renames
     for f in history.functions().iter().filter(|f| !case.ignores(f)) {
         let plain = plain_name(f);
         let usual = usual_name(&plain).unwrap_or(&plain);
-        if usual == "delete" && is_sometimes_silent(history, f) {
+        if usual == "delete" && is_sometimes_silent(history, f)
+            || usual == "txn" && !case.ignores("delete") && has_silent_steps(history)
+        {
             all.extend(renames.notation.with_status("null", "not-found").map(|notation| Other {
                 doubts: SUCCESS,
                 histories: at_most_one(move |read| read(&renames.with_notation(notation.clone()), 0)),

@@ -1,47 +1,95 @@
-//! Skipped versions that may be the conditions of their changes, as in ZooKeeper's `set(path, value, version)`.
+//! Skipped versions that may be the conditions of their changes, as in ZooKeeper's `set(path, value, version)` or SQL's optimistic locking.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
+use serde_json::Value as Json;
 use squall_history::internal::{KEPT, clues, failed, names_outage};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::{Other, Read, VIOLATION, at_most_one};
 use crate::args::Renames;
-use crate::check::doubts::{SYSTEMATIC, error, is_of_jepsen};
+use crate::check::doubts::{SYSTEMATIC, error, is_of_jepsen, is_update, steps};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Read,
+    Write,
+    Delete,
+    /// A change that answers no.
+    Declined,
+}
+
+/// An operation on one row.
+struct Call<'a> {
+    op: Op<'a>,
+    kind: Kind,
+    key: &'a Value,
+    field: Option<&'a Json>,
+}
+
+impl<'a> Call<'a> {
+    fn all(history: &'a History) -> Vec<Self> {
+        // Reading has made a read of nothing of each update that was declined.
+        let has_updates = history.ops().any(|op| is_update(&op));
+        let call = |op: Op<'a>| {
+            let steps = if op.f == "txn" { steps(&op) } else { vec![(op.f, op.key, op.output)] };
+            let key = steps.first().map(|it| it.1).filter(|key| steps.iter().all(|it| it.1 == *key))?;
+            let kind = |&(f, _, answer): &(&str, &Value, &Value)| {
+                let says_no = *answer == Value::Bool(false) || answer.as_str() == Some("mismatch");
+                Some(match usual_name(&plain_name(f)).unwrap_or(f) {
+                    "delete" | "cas" if says_no => Kind::Declined,
+                    "read" if has_updates && op.outcome == Outcome::Ok && answer.is_nil() => Kind::Declined,
+                    "read" | "r" => Kind::Read,
+                    "write" | "w" | "cas" => Kind::Write,
+                    "delete" => Kind::Delete,
+                    _ => return None,
+                })
+            };
+            let kinds = Vec::from_iter(steps.iter().filter_map(kind));
+            let kind = [Kind::Declined, Kind::Write, Kind::Delete, Kind::Read]
+                .into_iter()
+                .find(|it| kinds.contains(it))?;
+            let field = history.meta(op.index as usize).and_then(|it| it.more.get(KEPT));
+            Some(Call { op, kind, key, field: field.filter(|it| !it.is_null()) })
+        };
+        history.ops().filter_map(call).collect()
+    }
+
+    /// CouchDB's revisions begin with their number.
+    fn version(&self) -> Option<i64> {
+        let field = self.field?;
+        field.as_i64().or_else(|| field.as_str()?.split('-').next()?.parse().ok()).filter(|it| *it > 0)
+    }
+
+    fn is_done(&self, kind: Kind) -> bool {
+        self.kind == kind && self.op.outcome == Outcome::Ok
+    }
+}
 
 pub(super) fn fields(history: &History, renames: &Renames) -> Vec<String> {
     let is_version = |name: &&String| {
-        matches!(&*plain_name(name), "version" | "revision") && !renames.ignored_fields.contains(name)
+        matches!(
+            &*plain_name(name.trim_start_matches('_')),
+            "version" | "revision" | "rev" | "etag" | "seq-no"
+        ) && !renames.ignored_fields.contains(name)
     };
     clues(history).skipped.iter().filter(is_version).filter(|_| !is_of_jepsen(history)).cloned().collect()
 }
 
-/// The readings in which a delete or a `cas` says no because of its version. One that reads have too is more likely that of the store.
+/// The readings in which a change says no because of its version.
 pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'a>> {
     let other = |name: String| {
         let keeping = renames.with_notation(renames.notation.with_field(&name, KEPT)?);
         let advice = format!(
-            "if its field `{name}` is the condition of a delete, record that as a `cas` to null from the value that was read with it; if not, \
-             pass --ignore-field {name}"
+            "if its field `{name}` is the condition of a change, record that as a `cas` from the value that was read with it, to null for \
+             a delete; if not, pass --ignore-field {name}"
         );
         let histories = at_most_one(move |read| {
             let history = read(&keeping, 0)?;
-            let versioned = || {
-                history
-                    .ops()
-                    .filter(|op| history.meta(op.index as usize).is_some_and(|it| it.more.contains_key(KEPT)))
-            };
-            let says_no =
-                |op: &Op<'_>| *op.output == Value::Bool(false) || op.output.as_str() == Some("mismatch");
-            let is = |op: &Op<'_>, names: &[&str]| {
-                usual_name(&plain_name(op.f)).is_some_and(|f| names.contains(&f))
-            };
-            let declined = Vec::from_iter(
-                versioned()
-                    .filter(|op| says_no(op) && is(op, &["delete", "cas"]))
-                    .map(|op| op.index as usize),
-            );
-            let is_of_store = name != "version" && versioned().any(|op| is(&op, &["read"]));
+            let calls = Call::all(&history);
+            let declined = calls.iter().filter(|it| it.kind == Kind::Declined && it.field.is_some());
+            let declined = Vec::from_iter(declined.map(|it| it.op.index as usize));
+            let is_of_store = name != "version" && is_of_store(&calls);
             (!declined.is_empty() && !is_of_store).then(|| failed(&history, &declined))
         });
         Some(Other { doubts: VIOLATION, histories, advice })
@@ -49,28 +97,85 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
     fields(history, renames).into_iter().filter_map(other).collect()
 }
 
-/// Asks about a version that its changes cannot have made: refused ones have it too, or two writes of a row have the same.
+/// Reads answer the revision of the whole store too, and no change is declined with an earlier one than a completed operation has.
+fn is_of_store(calls: &[Call<'_>]) -> bool {
+    let seen = Latest::of(calls.iter().filter_map(|it| Some((it.op.end, it.version()?))));
+    let is_current = |it: &Call<'_>| it.version().is_none() || it.version() >= seen.before(it.op.start);
+    calls.iter().any(|it| it.kind == Kind::Read && it.version().is_some())
+        && calls.iter().filter(|it| it.kind == Kind::Declined).all(is_current)
+}
+
+/// The greatest of the values up to each time.
+struct Latest<T>(Vec<(u64, T)>);
+
+impl<T: Copy + Ord> Latest<T> {
+    fn of(values: impl Iterator<Item = (u64, T)>) -> Self {
+        let mut all = Vec::from_iter(values);
+        all.sort_unstable();
+        (1..all.len()).for_each(|at| all[at].1 = all[at].1.max(all[at - 1].1));
+        Latest(all)
+    }
+
+    fn before(&self, time: u64) -> Option<T> {
+        self.0[..self.0.partition_point(|it| it.0 < time)].last().map(|it| it.1)
+    }
+}
+
+/// A change of this row with a version that the row has left behind. The versions of a deleted row may begin again.
+fn outdated<'a>(row: &[&Call<'a>]) -> Option<Op<'a>> {
+    let deletes = row.iter().filter(|it| it.kind == Kind::Delete && it.op.outcome != Outcome::Fail);
+    let deleted = Latest::of(deletes.map(|it| (it.op.start, it.op.end)));
+    let shown = row.iter().filter(|it| it.is_done(Kind::Read) || it.is_done(Kind::Write));
+    // Each comes with its start, so that the one that began last is found.
+    let shown = Latest::of(shown.filter_map(|it| Some((it.op.end, (it.op.start, it.version()?)))));
+    let is_outdated = |change: &Call<'_>| {
+        let ((start, seen), version) = (shown.before(change.op.start)?, change.version()?);
+        let (until, is_behind) = match change.kind {
+            Kind::Write => (change.op.end, version <= seen),
+            // A delete may answer the version of the row that it removes.
+            Kind::Delete => (change.op.start, version < seen),
+            Kind::Read | Kind::Declined => return None,
+        };
+        Some(
+            is_behind
+                && change.op.outcome == Outcome::Ok
+                && deleted.before(until).is_none_or(|it| it < start),
+        )
+    };
+    row.iter().find(|it| is_outdated(it) == Some(true)).map(|it| it.op)
+}
+
+/// Asks about a version that its changes cannot have made: refused ones have it too, two writes of a row have the same, or it is outdated.
 pub(super) fn as_condition(name: &str, renames: &Renames, read: Read<'_>) -> Option<String> {
     let history = &read(&renames.with_notation(renames.notation.with_field(name, KEPT)?), 0)?;
-    let version =
-        |op: &Op<'_>| history.meta(op.index as usize)?.more.get(KEPT)?.as_i64().filter(|it| *it > 0);
-    let calls = |f: &'static str| history.ops().filter(move |op| usual_name(&plain_name(op.f)) == Some(f));
+    let calls = Call::all(history);
+    let version = |it: &Call<'_>| {
+        let text = it.field?.as_str().filter(|it| !it.is_empty() && it.parse::<i64>().is_err());
+        text.map(str::to_owned).or_else(|| Some(it.version()?.to_string()))
+    };
     // A constant is the version of a program or a format.
-    HashSet::<i64>::from_iter(calls("write").filter_map(|op| version(&op))).iter().nth(SYSTEMATIC - 1)?;
+    let versions = calls.iter().filter(|it| it.kind != Kind::Read).filter_map(version);
+    HashSet::<String>::from_iter(versions).iter().nth(SYSTEMATIC - 1)?;
     let is_refused = |op: &Op<'_>| {
         op.outcome != Outcome::Ok
             && error(history, op).map_or(op.outcome == Outcome::Fail, |it| !names_outage(it))
     };
-    let refused = calls("write").filter(|op| is_refused(op) && version(op).is_some()).nth(SYSTEMATIC - 1);
-    // The versions of a deleted row may begin again.
-    let (deleted, mut used) = (HashSet::<_>::from_iter(calls("delete").map(|op| op.key)), HashSet::new());
-    let mut written = calls("write").filter(|op| op.outcome == Outcome::Ok && !deleted.contains(op.key));
-    let example =
-        refused.or_else(|| written.find(|op| version(op).is_some_and(|it| !used.insert((op.key, it)))))?;
+    let changes = calls.iter().filter(|it| matches!(it.kind, Kind::Write | Kind::Delete));
+    let refused = changes.filter(|it| is_refused(&it.op) && version(it).is_some()).nth(SYSTEMATIC - 1);
+    let mut rows = HashMap::<&Value, Vec<&Call<'_>>>::new();
+    calls.iter().for_each(|it| rows.entry(it.key).or_default().push(it));
+    let repeated = |row: &[&Call<'_>]| {
+        let mut used = HashSet::new();
+        row.iter().all(|it| it.kind != Kind::Delete).then_some(())?;
+        let mut written = row.iter().filter(|it| it.is_done(Kind::Write));
+        written.find(|it| version(it).is_some_and(|it| !used.insert(it))).map(|it| it.op.index)
+    };
+    let in_rows =
+        || rows.values().filter_map(|row| repeated(row).or_else(|| Some(outdated(row)?.index))).min();
+    let example = refused.map(|it| it.op.index).or_else(in_rows)?;
     Some(format!(
-        "the field `{name}` of operation #{} may be its condition, which squall would not judge. If so, record it as a `cas` from the value \
-         that was read with that version; if it is the version that was made, pass --field {name}=commit_ts --model versioned-register; \
-         to judge only the values, pass --ignore-field {name}",
-        example.index
+        "the field `{name}` of operation #{example} may be its condition, which squall would not judge. If so, record it as a `cas` from the \
+         value that was read with that version; if it is the version that was made, pass --field {name}=commit_ts --model versioned-register; \
+         to judge only the values, pass --ignore-field {name}"
     ))
 }

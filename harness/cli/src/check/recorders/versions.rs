@@ -1,0 +1,74 @@
+//! A store whose rows have versions, which are recorded beside the operations.
+
+use serde_json::{Value as Json, json};
+use squall_checkers::Valid;
+
+use super::{lines, valid};
+
+#[derive(Clone, Copy, PartialEq)]
+enum Versions {
+    /// Changes expect a version, and are declined if it is outdated.
+    Checked,
+    /// They expect one, but the store ignores it.
+    Unchecked,
+    /// Changes record the version that they have made or removed.
+    Made,
+}
+
+/// Reads, plain writes and the change `f` on two rows. Every third change expects an outdated version.
+fn history(f: &str, field: &str, versions: Versions) -> String {
+    let mut rows = [(Json::Null, 0), (Json::Null, 0)];
+    let call = |at: usize| {
+        let key = at / 7 % 2;
+        let (value, version) = &mut rows[key];
+        let mut call = json!({"key": key, "start": 2 * at, "end": 2 * at + 1});
+        if at % 7 == 5 {
+            (call["f"], call["output"], call[field]) = (json!("get"), value.clone(), json!(version));
+        } else if at % 7 < 6 {
+            (*value, *version) = (json!(at), *version + 1);
+            (call["f"], call["input"]) = (json!("put"), json!(at));
+        } else {
+            let is_outdated = at.is_multiple_of(3) && versions != Versions::Made;
+            let is_done = !is_outdated || versions == Versions::Unchecked;
+            call[field] = json!(*version - i32::from(is_outdated) * (1 + at as i32 % 4));
+            (call["f"], call["output"]) = (json!(f), json!(is_done));
+            if f == "put-if-present" {
+                call["input"] = json!(at);
+                if is_done {
+                    (*value, *version) = (json!(at), *version + 1);
+                }
+                if versions == Versions::Made {
+                    call[field] = json!(version);
+                }
+            } else if is_done {
+                (*value, *version) = (Json::Null, at as i32 % 3);
+            }
+            if f == "txn" {
+                call["output"] = json!([["delete", super::take(&mut call, "key"), is_done]]);
+                call["input"] = json!([["delete", key, null]]);
+            }
+        }
+        call
+    };
+    lines((0..210).map(call).collect())
+}
+
+#[test]
+fn the_version_of_any_change_may_be_its_condition() {
+    for f in ["put-if-present", "delete", "txn"] {
+        for field in ["version", "revision", "_version", "_rev"] {
+            for versions in [Versions::Checked, Versions::Unchecked] {
+                let judged = valid(&history(f, field, versions), "--model ordered-map");
+                assert!(
+                    judged.as_ref().is_err_and(|why| why.contains("condition")),
+                    "{f} {field}: {judged:?}"
+                );
+            }
+            assert_eq!(
+                valid(&history(f, field, Versions::Made), "--model ordered-map"),
+                Ok(Valid::Yes),
+                "{f} {field}"
+            );
+        }
+    }
+}

@@ -36,7 +36,7 @@ impl<'a> Scan<'a> {
     }
 
     pub(super) fn part(&self, wanted: &str) -> Option<&'a Value> {
-        let place = ["from", "to"].iter().position(|it| *it == wanted);
+        let place = ["from", "to", "limit"].iter().position(|it| *it == wanted);
         match (self.range.as_map(), self.range.as_list()) {
             _ if self.is_predicate => part_of_predicate(self.range, wanted),
             (Some(parts), _) => {
@@ -84,6 +84,16 @@ impl<'a> Scan<'a> {
             keys.reverse();
         }
         keys
+    }
+
+    /// Whether its limit may have left out rows.
+    pub(super) fn is_cut(&self) -> bool {
+        let limit = self.part("limit").and_then(Value::as_int);
+        limit.is_some_and(|it| it > 0 && self.keys().count() as i64 == it)
+    }
+
+    pub(super) fn is_map(&self) -> bool {
+        self.rows.as_map().is_some()
     }
 
     fn is_out_of_order(&self) -> bool {

@@ -167,6 +167,8 @@ pub(super) fn settle(
         (may_have_leftovers && is_counter, &leftovers::debts),
         (may_have_leftovers && by.model() == "kv-append", &leftovers::texts),
         (may_have_leftovers, &leftovers::counted_rows),
+        (!is_of_jepsen(history), &refusals::expected_nulls),
+        (!is_of_jepsen(history), &selection::unshown_order),
     ];
     let of_success: [(bool, Finder<'_>); _] = [
         (has_failures, &|history| errors::failed_misses(history, origins, by.model())),

@@ -8,7 +8,7 @@ use squall_history::internal::{failed, unanswered, was_found, with_values};
 use squall_history::{History, Op, Outcome, Value};
 
 use super::strange::{CHANGES, without_stamps};
-use super::{Doubt, SYSTEMATIC, deletes};
+use super::{Doubt, HABIT_MIN, SYSTEMATIC, deletes};
 use crate::check::answers::{Meaning, Origins, is_done};
 
 /// A function with more forms of answers returns values.
@@ -180,5 +180,23 @@ pub(super) fn silent_conditions(history: &History) -> Option<Doubt> {
     (calls.len() >= ANSWERS_MIN && calls.iter().all(|op| op.output.is_nil())).then(|| Doubt {
         other: unanswered(history, &Vec::from_iter(calls.iter().map(|op| op.index as usize))),
         advice: advice.to_owned(),
+    })
+}
+
+/// In SQL, null equals nothing, so that `WHERE value = ?` never finds a missing row or an empty column.
+pub(super) fn expected_nulls(history: &History) -> Option<Doubt> {
+    let expects_null = |op: &Op<'_>| {
+        op.f == "cas" && op.outcome == Outcome::Ok && op.input.as_pair().is_some_and(|it| it.0.is_nil())
+    };
+    let calls = Vec::from_iter(history.function("cas").map(|_| history.ops().filter(expects_null))?);
+    let is_habit =
+        history.len() >= HABIT_MIN && calls.iter().all(|op| op.output.as_str() == Some("mismatch"));
+    let first = calls.first().filter(|_| is_habit)?;
+    Some(Doubt {
+        other: failed(history, &Vec::from_iter(calls.iter().map(|op| op.index as usize))),
+        advice: format!(
+            "no conditional write that expects null succeeds, such as #{}. If null equals nothing, as in SQL, leave those out; if not, pass --literal",
+            first.index
+        ),
     })
 }

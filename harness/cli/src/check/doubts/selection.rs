@@ -3,13 +3,15 @@
 //! condition also gets the plain comparisons wrong.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use squall_history::{History, Value};
 
 use super::Doubt;
 use super::collations::letters;
-use super::conventions::{Scan, scans};
+use super::conventions::{Scan, is_ranged, scans, steps};
 use super::reads::{loosely, without};
+use super::refusals::ANSWERS_MIN;
 
 /// Texts of so many bytes are identifiers, which stores often keep in another form.
 const ID_MIN: usize = 32;
@@ -114,4 +116,26 @@ pub(super) fn by_other_rules(history: &History) -> Option<Doubt> {
          pass --literal"
     );
     Some(Doubt { other: without(history, scans(history).map(|it| it.op)), advice })
+}
+
+/// A limit keeps the first rows. If no scan lists two, nothing shows in which order the store has them, or that it has one.
+pub(super) fn unshown_order(history: &History) -> Option<Doubt> {
+    let cut = || scans(history).filter(Scan::is_cut);
+    let example = cut().nth(ANSWERS_MIN - 1)?;
+    let shows_order =
+        |scan: Scan<'_>| scan.ascending().len() > 1 || of_keys(&scan).iter().any(|it| it.is_plain);
+    (!scans(history).any(shows_order)).then_some(())?;
+    let rows = history.ops().flat_map(|op| steps(&op)).filter(|step| !is_ranged(step.0));
+    let keys = Vec::from_iter(BTreeSet::from_iter(rows.map(|step| step.1)));
+    // The bytes of a number sort as it does only if there is one, and no sign.
+    let are_plain = keys.windows(2).all(|two| is_plain(two[0], two[1]))
+        && keys.iter().all(|key| key.as_int().is_none_or(|it| u8::try_from(it).is_ok()));
+    (!are_plain || cut().all(|it| it.is_map())).then(|| Doubt {
+        other: without(history, cut().map(|it| it.op)),
+        advice: format!(
+            "the history is invalid only by scans that reach their limit, such as #{}, and no scan shows the order of keys. If that is the order \
+             of their bytes or numbers, pass --literal; if not, leave out scans with a limit",
+            example.op.index
+        ),
+    })
 }

@@ -57,6 +57,8 @@ fn no_form_of_answers_gives_steps_the_wrong_verdict() {
         ("del", "", |_, _, said| either(said, json!({"ok": true}), json!({}))),
         ("del", "", |_, _, said| either(said, json!({"ok": true}), json!({"ok": false}))),
         ("del", "", |_, row, said| either(said, json!([row]), json!([]))),
+        ("del", "", |_, row, said| either(said, json!([["a", row]]), json!([]))),
+        ("del", "", |_, row, said| either(said, json!([{"value": row}]), json!([]))),
         ("del", "", |_, row, said| either(said, row.clone(), json!(""))),
         ("del", "", |_, row, said| either(said, row.clone(), json!(0))),
         (
@@ -172,6 +174,7 @@ fn steps_may_answer_rows_or_defaults() {
     let forms: [Answer; _] = [
         |_, row, said| either(said, json!([row]), json!([])),
         |_, row, said| either(said, json!([[row]]), json!([])),
+        |_, row, said| either(said, json!([row]), json!(null)),
         |_, row, said| {
             either(said, json!({"value": row, "found": true}), json!({"value": 0, "found": false}))
         },

@@ -621,3 +621,37 @@ fn a_cas_and_keys_may_follow_a_collation() {
         }
     }
 }
+
+#[test]
+fn a_limit_may_keep_other_rows_if_no_scan_shows_an_order() {
+    let judged = |keys: [Json; 2], limit: i64, rows: Json, flags: &str| {
+        let puts = keys.iter().map(|key| json!({"f": "put", "key": key, "input": 1}));
+        let scans = vec![json!({"f": "scan", "input": {"limit": limit}, "output": rows}); 30];
+        let timed = (0..).zip(puts.chain(scans)).map(|(at, mut it)| {
+            (it["start"], it["end"]) = (json!(2 * at), json!(2 * at + 1));
+            it
+        });
+        valid(&lines(timed.collect()), flags)
+    };
+    for (keys, rows) in [
+        ([json!("a"), json!("b")], json!({"b": 1})),
+        ([json!("k10"), json!("k9")], json!([["k9", 1]])),
+        ([json!(1), json!(256)], json!([[256, 1]])),
+    ] {
+        assert!(judged(keys.clone(), 1, rows.clone(), "").unwrap_err().contains("no scan shows"), "{rows}");
+        assert_eq!(judged(keys.clone(), 1, rows.clone(), "--literal"), Ok(Valid::No));
+        assert_eq!(judged(keys, 2, rows, ""), Ok(Valid::No));
+    }
+    assert_eq!(judged([json!("a"), json!("b")], 1, json!([["b", 1]]), ""), Ok(Valid::No));
+}
+
+#[test]
+fn null_may_equal_nothing() {
+    let table = |first: &str| {
+        let reads = String::from_iter((1..=30).map(|at| format!("get|b|||{at}0|{at}1\n")));
+        format!("f|key|input|output|start|end\n{first}|0|1\ncas|a|[null,1]|false|2|3\n{reads}")
+    };
+    let judged = |first: &str| valid(&table(first), "--model cas-register --initial null");
+    assert!(judged("put|c|1|").unwrap_err().contains("equals nothing"));
+    assert_eq!(judged("cas|c|[null,1]|true"), Ok(Valid::No));
+}

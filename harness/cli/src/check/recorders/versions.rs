@@ -22,7 +22,7 @@ fn history(f: &str, field: &str, versions: Versions) -> String {
         let key = at / 7 % 2;
         let (value, version) = &mut rows[key];
         let mut call = json!({"key": key, "start": 2 * at, "end": 2 * at + 1});
-        if at % 7 == 5 {
+        if matches!(at % 7, 4 | 5) {
             (call["f"], call["output"], call[field]) = (json!("get"), value.clone(), json!(version));
         } else if at % 7 < 6 {
             (*value, *version) = (json!(at), *version + 1);
@@ -56,7 +56,7 @@ fn history(f: &str, field: &str, versions: Versions) -> String {
 #[test]
 fn the_version_of_any_change_may_be_its_condition() {
     for f in ["put-if-present", "delete", "txn"] {
-        for field in ["version", "revision", "_version", "_rev"] {
+        for field in ["version", "revision", "_version", "_rev", "_if_match", "index"] {
             for versions in [Versions::Checked, Versions::Unchecked] {
                 let judged = valid(&history(f, field, versions), "--model ordered-map");
                 assert!(
@@ -71,4 +71,11 @@ fn the_version_of_any_change_may_be_its_condition() {
             );
         }
     }
+}
+
+#[test]
+fn the_number_of_a_line_is_no_version() {
+    let numbered = history("delete", "note", Versions::Checked);
+    let numbered = numbered.lines().zip(1..).map(|(line, at)| format!("{{\"index\":{at},{}\n", &line[1..]));
+    assert_eq!(valid(&String::from_iter(numbered), "--model ordered-map --ignore-field note"), Ok(Valid::No));
 }

@@ -66,14 +66,38 @@ impl<'a> Call<'a> {
     }
 }
 
+/// The skipped fields that may be versions. Those of other names must show that in their values.
 pub(super) fn fields(history: &History, renames: &Renames) -> Vec<String> {
-    let is_version = |name: &&String| {
-        matches!(
-            &*plain_name(name.trim_start_matches('_')),
-            "version" | "revision" | "rev" | "etag" | "seq-no"
-        ) && !renames.ignored_fields.contains(name)
+    let may_be_version = |name: &&String| {
+        !renames.ignored_fields.contains(name)
+            && (is_named(name)
+                || name.starts_with('_')
+                || ["index", "id", "seq"].contains(&&*plain_name(name)))
     };
-    clues(history).skipped.iter().filter(is_version).filter(|_| !is_of_jepsen(history)).cloned().collect()
+    clues(history).skipped.iter().filter(may_be_version).filter(|_| !is_of_jepsen(history)).cloned().collect()
+}
+
+fn is_named(name: &str) -> bool {
+    let name = plain_name(name.trim_start_matches('_'));
+    let words = ["version", "revision", "rev", "etag", "cas", "match", "expected"];
+    name == "seq-no" || name.split('-').any(|it| words.contains(&it))
+}
+
+/// Whether reads show the field to be a version: it is repeated, but only with the same value of its row, and changes within rows.
+fn follows_values(calls: &[Call<'_>]) -> bool {
+    let reads = calls.iter().filter(|it| it.is_done(Kind::Read) && !it.op.output.is_nil());
+    let (mut values, mut repeated, mut others) = (HashMap::new(), 0, 0);
+    for (read, version) in reads.filter_map(|it| Some((it, it.version()?))) {
+        match values.insert((read.key, version), read.op.output) {
+            Some(before) if before == read.op.output => repeated += 1,
+            Some(_) => others += 1,
+            None => {}
+        }
+    }
+    let rows = HashSet::<&Value>::from_iter(values.keys().map(|it| it.0));
+    // The versions of a deleted row may begin again.
+    let deletes = calls.iter().filter(|it| it.kind == Kind::Delete).count();
+    repeated >= SYSTEMATIC && others <= deletes && values.len() >= rows.len() + SYSTEMATIC
 }
 
 /// The readings in which a change says no because of its version.
@@ -89,8 +113,9 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
             let calls = Call::all(&history);
             let declined = calls.iter().filter(|it| it.kind == Kind::Declined && it.field.is_some());
             let declined = Vec::from_iter(declined.map(|it| it.op.index as usize));
-            let is_of_store = name != "version" && is_of_store(&calls);
-            (!declined.is_empty() && !is_of_store).then(|| failed(&history, &declined))
+            let is_of_row =
+                (is_named(&name) || follows_values(&calls)) && (name == "version" || !is_of_store(&calls));
+            (!declined.is_empty() && is_of_row).then(|| failed(&history, &declined))
         });
         Some(Other { doubts: VIOLATION, histories, advice })
     };
@@ -149,6 +174,7 @@ fn outdated<'a>(row: &[&Call<'a>]) -> Option<Op<'a>> {
 pub(super) fn as_condition(name: &str, renames: &Renames, read: Read<'_>) -> Option<String> {
     let history = &read(&renames.with_notation(renames.notation.with_field(name, KEPT)?), 0)?;
     let calls = Call::all(history);
+    (is_named(name) || follows_values(&calls)).then_some(())?;
     let version = |it: &Call<'_>| {
         let text = it.field?.as_str().filter(|it| !it.is_empty() && it.parse::<i64>().is_err());
         text.map(str::to_owned).or_else(|| Some(it.version()?.to_string()))

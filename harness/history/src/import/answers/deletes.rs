@@ -226,15 +226,19 @@ fn unwrap_tuples(history: &mut History, known: &Functions, notation: &Notation) 
             _ => answer,
         }
     }
-    let wrapped = known
-        .ops(history, "delete")
-        .filter(|op| !op.key.is_nil() && op.output != op.input && inner(op.output) != op.output);
-    let wrapped = Vec::from_iter(wrapped.map(|op| {
-        (
-            op.index as usize,
-            if op.output.as_list() == Some(&[]) { false.into() } else { inner(op.output).clone() },
-        )
-    }));
+    let unwrapped = |answer: &Value| match answer.as_list() {
+        Some([]) => Some(false.into()),
+        _ => (inner(answer) != answer).then(|| inner(answer).clone()),
+    };
+    let step = |name: &str, rest: &[Value]| {
+        let ("delete", [key, answer]) = (name, rest) else { return Ok(None) };
+        Ok(unwrapped(answer).map(|answer| Value::list([name.into(), key.clone(), answer])))
+    };
+    let alone = known.ops(history, "delete").filter(|op| !op.key.is_nil() && op.output != op.input);
+    let alone = alone.filter_map(|op| Some((op.index as usize, unwrapped(op.output)?)));
+    let in_steps = known.ops(history, "txn").filter(|op| op.outcome == Outcome::Ok);
+    let in_steps = in_steps.filter_map(|op| Some((op.index as usize, with_steps(op.output, step).ok()??)));
+    let wrapped = Vec::from_iter(alone.chain(in_steps));
     if !wrapped.is_empty()
         && held(history, known, notation).iter().all(|(_, value)| value.as_list().is_none())
     {

@@ -23,8 +23,6 @@ pub(super) fn settle(
     };
     let is_found = |it: &Value| matches!(it.as_map(), Some([(_, Value::Bool(true)), _]));
     let has_found = may_have_maps && answers().any(is_found);
-    let are_rows = answers().any(|it| it.as_list() == Some(&[]))
-        && held(history, &Functions::of(history), notation).iter().all(|it| it.1.as_list().is_none());
     let step = |name: &str, rest: &[Value]| {
         let ("delete", [key, answer]) = (name, rest) else { return Ok(None) };
         let answer = match answer.as_map() {
@@ -39,19 +37,11 @@ pub(super) fn settle(
                     _ => None,
                 }
             }
-            // SQL's `RETURNING` gives the removed value in a list of rows.
-            _ if are_rows => match answer.as_list() {
-                Some([]) => Some(false.into()),
-                Some([row]) => {
-                    Some(removed(if let Some([only]) = row.as_list() { only } else { row }.clone()))
-                }
-                _ => None,
-            },
             _ => None,
         };
         Ok(answer.map(|answer| Value::list([name.into(), key.clone(), answer])))
     };
-    if may_have_maps || are_rows {
+    if may_have_maps {
         history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
     }
     Ok(())

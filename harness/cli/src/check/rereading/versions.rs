@@ -85,19 +85,22 @@ fn is_named(name: &str) -> bool {
 
 /// Whether reads show the field to be a version: it is repeated, but only with the same value of its row, and changes within rows.
 fn follows_values(calls: &[Call<'_>]) -> bool {
-    let reads = calls.iter().filter(|it| it.is_done(Kind::Read) && !it.op.output.is_nil());
-    let (mut values, mut repeated, mut others) = (HashMap::new(), 0, 0);
-    for (read, version) in reads.filter_map(|it| Some((it, it.version()?))) {
-        match values.insert((read.key, version), read.op.output) {
-            Some(before) if before == read.op.output => repeated += 1,
-            Some(_) => others += 1,
-            None => {}
+    let (mut values, mut deletes, mut repeated, mut others) = (HashMap::new(), HashMap::new(), 0, 0usize);
+    for call in calls {
+        // The versions of a deleted row may begin again.
+        let deleted = deletes.entry(call.key).or_insert(0);
+        *deleted += usize::from(call.kind == Kind::Delete);
+        let is_row = call.is_done(Kind::Read) && !call.op.output.is_nil();
+        let Some(version) = call.version().filter(|_| is_row) else { continue };
+        match values.insert((call.key, version), (call.op.output, *deleted)) {
+            Some((before, _)) if before == call.op.output => repeated += 1,
+            Some((_, then)) if then == *deleted => others += 1,
+            _ => {}
         }
     }
     let rows = HashSet::<&Value>::from_iter(values.keys().map(|it| it.0));
-    // The versions of a deleted row may begin again.
-    let deletes = calls.iter().filter(|it| it.kind == Kind::Delete).count();
-    repeated >= SYSTEMATIC && others <= deletes && values.len() >= rows.len() + SYSTEMATIC
+    // A read that overlaps a delete may see either row.
+    repeated >= SYSTEMATIC && others <= deletes.values().sum() && values.len() >= rows.len() + SYSTEMATIC
 }
 
 /// The readings in which a change says no because of its version.

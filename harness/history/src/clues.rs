@@ -49,6 +49,8 @@ pub struct Clues {
     pub respelled: Option<String>,
     /// A key in a table that is JSON and could be spelled otherwise, such as `"a"` or `[1, 2]`.
     pub spelled_key: Option<String>,
+    /// A table has values that could be spelled more simply, such as `"a"` or `(1, 2)`.
+    pub has_spelled_values: bool,
     /// A cell of a table that looks like a structure and is read as a text, although others are read as structures.
     pub unparsed: Option<String>,
     /// A word such as `FAILED` that is read as the false condition of a write.

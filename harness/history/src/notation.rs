@@ -26,6 +26,8 @@ pub struct Notation {
     pub(crate) keeps_spelling: bool,
     /// Whether all keys of tables are texts.
     pub(crate) keeps_keys: bool,
+    /// Whether values of tables that are quoted or have a structure are texts.
+    pub(crate) keeps_values: bool,
     /// Whether an update may be refused because its row has that value already.
     pub(crate) counts_changed_rows: bool,
     /// The functions whose answers mean nothing.
@@ -42,6 +44,7 @@ pub(crate) static USUAL: Notation = Notation {
     initial: Value::Nil,
     keeps_spelling: false,
     keeps_keys: false,
+    keeps_values: false,
     counts_changed_rows: false,
     unanswering: Vec::new(),
     doubts_ignored: false,
@@ -122,6 +125,12 @@ impl Notation {
     #[must_use]
     pub fn keeping_keys(&self) -> Notation {
         Notation { keeps_keys: true, ..self.clone() }
+    }
+
+    /// The same, but a value of a table that is quoted or has a structure is a text as it stands.
+    #[must_use]
+    pub fn keeping_values(&self) -> Notation {
+        Notation { keeps_values: true, ..self.clone() }
     }
 
     /// The same, but a refused update tells nothing if its row may have had that value.

@@ -183,9 +183,20 @@ pub(super) fn weak_default(by: &By) -> Option<String> {
     Some(text.to_owned())
 }
 
-/// Says so if a model of registers is asked to judge what a delete has found.
+/// Says so if a model of registers is asked to judge what a delete or an update has found.
 pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
     let is_of_registers = matches!(by, By::Linear(_)) && by.functions().starts_with(REGISTER);
+    // An update of an existing row has become a transaction that deletes it first.
+    let is_update = |op: &Op<'_>| op.f == "txn" && super::infer::micro_names(op).next() == Some("delete");
+    if is_of_registers
+        && history.function("txn").is_some()
+        && let Some(update) = history.ops().find(is_update)
+    {
+        return Some(format!(
+            "operation #{} updates or deletes an existing row, which a register cannot judge; pass --model ordered-map",
+            update.index
+        ));
+    }
     let has_deletes = history
         .functions()
         .iter()

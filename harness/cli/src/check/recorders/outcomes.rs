@@ -561,6 +561,25 @@ fn a_status_of_a_delete_may_be_written_too() {
 }
 
 #[test]
+fn old_values_may_all_be_words_for_success() {
+    let calls = json!([
+        ["put", "a", "ok", null],
+        ["del", "a", null, "ok"],
+        ["put", "a", "deleted", null],
+        ["put", "a", "ok", null],
+        ["del", "a", null, "deleted"]
+    ]);
+    assert!(of_calls(&calls, "").unwrap_err().contains("may be old values"));
+    assert_eq!(of_calls(&calls, "--status deleted=ok"), Ok(super::Valid::Yes));
+}
+
+#[test]
+fn an_update_needs_a_model_of_rows() {
+    let history = "f,key,input,output,start,end\nput,a,1,,0,1\nput-if-present,a,2,true,2,3\nget,a,,2,4,5\n";
+    assert!(super::valid(history, "--model register").unwrap_err().contains("--model ordered-map"));
+}
+
+#[test]
 fn a_structure_beside_counts_is_no_success() {
     let calls = json!([["put", "a", 5, null], ["cas", "a", [5, 6], 1], ["cas", "a", [5, 7], 0], ["cas", "a", [6, 8], {"status": "failed", "reason": "locked"}], ["get", "a", null, 6]]);
     assert!(of_calls(&calls, "").unwrap_err().contains("=fail"));

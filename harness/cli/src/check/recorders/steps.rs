@@ -183,3 +183,18 @@ fn steps_may_answer_rows_or_defaults() {
         super::judges(Store::Map("del"), recorder("del", answer, 2), "");
     }
 }
+
+#[test]
+fn a_step_may_remove_a_default() {
+    let history = |last: i64| {
+        let delete = |old: i64| json!(["delete", "a", {"found": true, "value": old}]);
+        let steps = [json!([["w", "a", 7], delete(7)]), json!([["w", "a", last], delete(0)])];
+        lines(
+            (0..)
+                .zip(steps)
+                .map(|(at, it)| json!({"value": it, "start": 2 * at, "end": 2 * at + 1}))
+                .collect(),
+        )
+    };
+    assert_eq!([0, 8].map(|it| valid(&history(it), "")), [Ok(Valid::Yes), Ok(Valid::No)]);
+}

@@ -359,6 +359,23 @@ fn keys_of_a_table_that_differ_only_as_json_are_not_merged() {
 }
 
 #[test]
+fn values_of_a_table_that_differ_only_in_spelling_are_not_merged() {
+    let pairs =
+        [["a", r#""""a""""#], ["['a']", r#""[""a""]""#], [r#""[1,2]""#, r#""(1, 2)""#], ["[1]", "[ 1]"]];
+    for [one, other] in pairs {
+        let judged = |second: &str, read: &str, flags: &str| {
+            let rows = format!("put,k,{one},0,1\nput,k,{second},2,3\nget,k,{read},4,5\n");
+            valid(&format!("f,key,value,start,end\n{rows}"), &format!("--model register {flags}"))
+        };
+        assert!(judged(other, one, "").unwrap_err().contains("different spellings"), "{other}");
+        // A store may answer in a spelling of its own, as PostgreSQL's `jsonb` does.
+        for verdict in [judged(other, other, ""), judged(one, other, ""), judged(other, one, "--literal")] {
+            assert_eq!(verdict, Ok(Valid::Yes), "{other}");
+        }
+    }
+}
+
+#[test]
 fn predicates_have_the_conventions_of_scans() {
     let judged = |predicate: Json, flags: &str| {
         let txn =

@@ -69,6 +69,12 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
         );
         offer(EITHER, Some(renames.notation.keeping_keys()), has_more_keys, advice);
     }
+    if clues.has_spelled_values && !renames.is_literal && stored(history).count() > distinct_stored(history) {
+        let advice = "cells are read as JSON or in Python's notation, and so some values that are written in different spellings are one. \
+                      If values are texts as they stand, record JSON lines with strings; if not, pass --literal";
+        let has_more_values: Plausible = |first, other| distinct_stored(other) > distinct_stored(first);
+        offer(EITHER, Some(renames.notation.keeping_values()), has_more_values, advice.to_owned());
+    }
     let advice = "an ignored answer counts as a success. If some are errors or refusals, pass --status ANSWER=fail, =info or =not-found for \
                   each; if a version is 0, --status 0=ok; otherwise --literal";
     offer(VIOLATION, renames.notation.doubting_ignored(), has_other_answers, advice.to_owned());
@@ -147,4 +153,20 @@ fn reads_as_written(first: &History, other: &History) -> bool {
 fn has_more_keys(first: &History, other: &History) -> bool {
     let keys = |history: &History| HashSet::<&Value>::from_iter(history.keys()).len();
     keys(other) > keys(first)
+}
+
+/// The texts and structures that single operations store.
+fn stored(history: &History) -> impl Iterator<Item = &Value> {
+    let stores = |f: &str| {
+        let plain = plain_name(f);
+        let name = usual_name(&plain).unwrap_or(&plain);
+        ["write", "insert", "enqueue", "push", "add"].contains(&name)
+    };
+    let storing = Vec::from_iter(history.functions().iter().map(|f| stores(f)));
+    let all = history.ops().filter(move |op| storing[usize::from(op.f_id)]).map(|op| op.input);
+    all.filter(|it| it.as_str().is_some() || it.as_list().is_some() || it.as_map().is_some())
+}
+
+fn distinct_stored(history: &History) -> usize {
+    HashSet::<&Value>::from_iter(stored(history)).len()
 }

@@ -405,6 +405,19 @@ impl<'a> Reading<'a> {
         }) {
             return refuse(op, "this may be the old value, or mean that there was no row");
         }
+        let yes = of(Said::Yes);
+        let mut words = yes.iter().filter(|(_, pair)| {
+            !reading.are_words
+                && !are_echoes
+                && pair.1.as_str().is_some()
+                && reading.written.contains(pair)
+                && !notation.names(pair.1)
+        });
+        if let Some((_, (_, first))) = words.next()
+            && let Some((op, _)) = words.find(|(_, (_, answer))| answer != first)
+        {
+            return refuse(op, &format!("this and {first} may be old values, or words for success"));
+        }
         let has_been_found = !of(Said::Clear).is_empty() || !values.is_empty();
         let written_keys: FxHashSet<&Value> = reading.written.iter().map(|(key, _)| *key).collect();
         let is_count = |answer: &Value| matches!(count_in(answer), Value::Int(0..=1));
@@ -467,7 +480,7 @@ impl<'a> Reading<'a> {
             );
         }
         let counts_none = are_flags && values.iter().any(|(_, (_, answer))| *count_in(answer) == zero);
-        let has_yes = !of(Said::Yes).is_empty();
+        let has_yes = !yes.is_empty();
         let silence = match (no.is_empty() && unfound.is_empty(), has_yes) {
             _ if notation.status_of("null") == Some(NOT_FOUND) => Some(false),
             // Of two functions, one may answer nothing.

@@ -38,7 +38,7 @@ pub(super) fn doubt(history: &mut History, notation: &Notation) {
         // An update that says no has been read as refused, but 0 may be the first version.
         Some(false) if is_update(op.f) => answer.as_int().is_some() && !forms.is_empty(),
         _ if answer.is_nil() => answers.len() > 1,
-        _ => answers[answer] > 1 || forms.len() > 1 || ends.contains(&Some(&answer)),
+        _ => answers[answer] > 1 || forms.len() > 1 || ends.contains(&Some(answer)),
     };
     let is_unlike_stamps = |(op, answer): &(Op<'_>, &Value)| {
         op.f == "txn"

@@ -23,6 +23,9 @@ pub(super) fn settle(
     };
     let is_found = |it: &Value| matches!(it.as_map(), Some([(_, Value::Bool(true)), _]));
     let has_found = may_have_maps && answers().any(is_found);
+    let is_set =
+        |it: &Value| matches!(it.as_map(), Some([(_, Value::Bool(true)), (_, value)]) if !is_unset(value));
+    let sets_values = has_found && answers().any(is_set);
     let step = |name: &str, rest: &[Value]| {
         let ("delete", [key, answer]) = (name, rest) else { return Ok(None) };
         let answer = match answer.as_map() {
@@ -31,7 +34,7 @@ pub(super) fn settle(
             {
                 match (found.as_bool(), value.is_nil()) {
                     // A default may be a field that the recorder does not set.
-                    (Some(true), false) if !is_unset(value) => Some(removed(value.clone())),
+                    (Some(true), false) if sets_values || !is_unset(value) => Some(removed(value.clone())),
                     (Some(false), true) => Some(false.into()),
                     (Some(false), false) if is_unset(value) && has_found => Some(false.into()),
                     _ => None,

@@ -55,6 +55,7 @@ pub(super) fn read(
     spans.reserve(if has_start { window.lines_left() } else { 0 });
     loop {
         while let Some((row, length)) = ahead.as_mut().and_then(|(rows, ahead)| ahead.next(window, rows)) {
+            table.has_spelled_values |= row.has_quoted_text;
             spans.push_plain(row, &window.bytes, window.at).map_err(|stop| window.error(stop))?;
             spans.note_line(window.next_line(window.at));
             window.pass_line(length);
@@ -99,6 +100,7 @@ pub(super) fn read(
         .take()
         .or(table.tuple_key.take().filter(|_| has_inner_keys))
         .filter(|_| table.has_structures);
+    finished.history.clues.has_spelled_values = table.has_spelled_values;
     finished.history.clues.spelled_key = table.spelled_key.take();
     for (name, _) in table.columns.iter().filter(|(_, field)| matches!(field, Field::Beside | Field::Id)) {
         finished.history.clues.note_skipped(name.trim_matches('"'));
@@ -125,6 +127,7 @@ struct Table {
     has_appends: bool,
     respelled: Option<String>,
     spelled_key: Option<String>,
+    has_spelled_values: bool,
     has_structures: bool,
     /// Python's `True` is a text in a cell of its own, and a flag within a structure.
     has_bare_flags: bool,
@@ -175,7 +178,7 @@ impl Table {
             .iter()
             .map(|(name, field)| (&**name, *field, fields::field(name.trim_matches('"')).1));
         plain::Rows::of(header, self.delimiter)
-            .filter(|_| self.notation.is_usual() && !self.notation.keeps_keys)
+            .filter(|_| self.notation.is_usual() && !self.notation.keeps_keys && !self.notation.keeps_values)
     }
 
     /// The unit of times in the first rows, and whether the first row is a whole operation instead of an event.
@@ -257,6 +260,8 @@ impl Table {
             let is_value =
                 matches!(field, Field::Value | Field::Input | Field::Output | Field::Old | Field::New);
             self.has_bare_flags |= is_value && *field != Field::Output && matches!(text, "True" | "False");
+            let is_spelled = is_value && (text.starts_with('"') || python::looks_so(text));
+            self.has_spelled_values |= is_spelled;
             if is_value && python::looks_so(text) {
                 self.has_inner_flags |=
                     (text.contains("True") || text.contains("False")) && !python::is_json(text);
@@ -276,7 +281,9 @@ impl Table {
                 self.json.extend_from_slice(quoted(&whole).as_bytes());
             } else if text.is_empty() {
                 self.json.extend_from_slice(b"null");
-            } else if *field == Field::Key && self.notation.keeps_keys {
+            } else if *field == Field::Key && self.notation.keeps_keys
+                || is_spelled && self.notation.keeps_values
+            {
                 self.json.extend_from_slice(quoted(text).as_bytes());
             } else if python::is_json(text) {
                 self.json.extend_from_slice(text.as_bytes());

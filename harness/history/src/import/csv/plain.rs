@@ -24,6 +24,8 @@ pub(in crate::import) struct Row {
     pub operation: RawOperation,
     pub has_process: bool,
     pub may_have_text: bool,
+    /// Whether its argument is a string of JSON, which equals the bare text.
+    pub has_quoted_text: bool,
     /// Where the function's name is in the line.
     pub f: Range<usize>,
 }
@@ -126,6 +128,7 @@ impl Plain for Rows {
         let mut rest = Rest(bytes);
         let [mut key, mut value, mut input, mut output] = [const { Value::Nil }; 4];
         let (mut outcome, mut process, mut f, mut start, mut end) = (None, None, 0..0, 0, 0);
+        let mut has_quoted_text = false;
         for (column, field) in self.columns.iter().enumerate() {
             (column == 0 || rest.skip(&[self.delimiter])).then_some(())?;
             match field {
@@ -141,8 +144,11 @@ impl Plain for Rows {
                 // The general reader notes the keys that may equal others in another spelling.
                 Field::Key if rest.0.starts_with(b"\"\"\"") || rest.0.starts_with(b"null") => return None,
                 Field::Key => key = self.cell(&mut rest, pool)?,
-                Field::Value => value = self.cell(&mut rest, pool)?,
-                Field::Input => input = self.cell(&mut rest, pool)?,
+                Field::Value | Field::Input => {
+                    has_quoted_text |= rest.0.starts_with(b"\"\"\"");
+                    *if *field == Field::Value { &mut value } else { &mut input } =
+                        self.cell(&mut rest, pool)?;
+                }
                 Field::Output => output = self.cell(&mut rest, pool)?,
                 Field::Start => start = time(&mut rest)?,
                 Field::End => end = time(&mut rest)?,
@@ -184,7 +190,7 @@ impl Plain for Rows {
             meta: None,
         };
         Some((
-            Row { operation, has_process: process.is_some(), may_have_text, f },
+            Row { operation, has_process: process.is_some(), may_have_text, has_quoted_text, f },
             bytes.len() - rest.0.len(),
         ))
     }

@@ -56,10 +56,19 @@ mod tests {
     fn only_what_stands_outside_of_texts_is_translated() {
         assert_eq!(as_json("[('r', '(None)', None), (1,)]").unwrap(), r#"[["r", "(None)", null], [1]]"#);
         assert_eq!(as_json("{'ok': True}").unwrap(), r#"{"ok": true}"#);
-        assert_eq!(as_json(r#"["O'Neil", 'a\'"\n']"#).unwrap(), r#"["O'Neil", "a'\"\n"]"#);
-        for text in
-            ["['4', 'a']", "['']", "['(1, 5)']", "(1)", "(1,2)", "[b'x']", "[it's]", "None", "(1, 2)(3, 4)"]
-        {
+        assert_eq!(as_json(r#"["O'Neil", 'a\'"\nb']"#).unwrap(), r#"["O'Neil", "a'\"\nb"]"#);
+        for text in [
+            "['4', 'a']",
+            "['']",
+            "['a ']",
+            "['(1, 5)']",
+            "(1)",
+            "(1,2)",
+            "[b'x']",
+            "[it's]",
+            "None",
+            "(1, 2)(3, 4)",
+        ] {
             assert_eq!(as_json(text), None, "{text}");
         }
     }

@@ -8,6 +8,7 @@ use squall_history::{History, NEVER, Op, Outcome, Value};
 use super::counterexample::Counterexample;
 use super::judge::NAME;
 use super::problem::Call;
+use super::split::Object;
 use super::words::Scene;
 use crate::{Anomaly, Certificate};
 
@@ -16,7 +17,7 @@ use crate::{Anomaly, Certificate};
 pub(crate) struct About<'a> {
     pub history: &'a History,
     pub model: &'a str,
-    pub key: &'a Value,
+    pub object: &'a Object,
     pub keyed: bool,
     pub initial: &'a Value,
     pub nil_reads_unknown: bool,
@@ -56,12 +57,12 @@ impl About<'_> {
     }
 
     fn on_key(&self) -> String {
-        if self.key.is_nil() { String::new() } else { format!("Key {}: ", self.key) }
+        if self.object.key.is_nil() { String::new() } else { format!("Key {}: ", self.object.key) }
     }
 
     /// What went wrong in the usual words, if one other operation shows it.
     fn plainly(&self, fatal: &Op<'_>) -> Option<String> {
-        let scene = Scene { history: self.history, key: self.keyed.then_some(self.key) };
+        let scene = Scene { history: self.history, object: self.object };
         let by_value = matches!(self.model, "register" | "cas-register" | "versioned-register");
         let plain = scene.of_failure(fatal).or_else(|| scene.of_read(fatal).filter(|_| by_value));
         let plain =
@@ -131,7 +132,11 @@ impl About<'_> {
 
     /// The key of an operation, if its object has several.
     fn own_key(&self, op: &Op<'_>) -> String {
-        if op.key.is_nil() || op.key == self.key { String::new() } else { format!(" (key {})", op.key) }
+        if op.key.is_nil() || *op.key == self.object.key {
+            String::new()
+        } else {
+            format!(" (key {})", op.key)
+        }
     }
 
     /// Diagram data: one row per process, times, the last legal states and why each is a dead end.
@@ -169,7 +174,7 @@ impl About<'_> {
             })
             .collect();
         let mut details = Map::new();
-        details.insert("key".into(), serde_json::to_value(self.key).unwrap_or(Json::Null));
+        details.insert("key".into(), serde_json::to_value(&self.object.key).unwrap_or(Json::Null));
         details.insert("model".into(), json!(self.model));
         details.insert("any_start".into(), json!(found.any_start));
         details.insert("fatal".into(), json!(found.fatal));
@@ -186,7 +191,7 @@ impl About<'_> {
             "initial": self.initial,
             "nil_reads_unknown": self.nil_reads_unknown,
             "keyed": self.keyed,
-            "key": self.key,
+            "key": self.object.key,
             "any_start": found.any_start,
             "elements": elements,
             "operations": operations,

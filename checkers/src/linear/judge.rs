@@ -356,7 +356,7 @@ impl<'a> Judge<'a> {
         'a: 'b,
     {
         let Judge { history, name: model, keyed, initial, nil_reads_unknown, .. } = self;
-        About { history, model, key: &object.key, keyed, initial, nil_reads_unknown }
+        About { history, model, object, keyed, initial, nil_reads_unknown }
     }
 
     fn report<M>(

@@ -2,12 +2,13 @@
 
 use squall_history::{History, Op, Outcome, Value};
 
+use super::split::Object;
+
 /// One object of a history, whose operations are searched to explain a result.
 #[derive(Clone, Copy)]
 pub(super) struct Scene<'a> {
     pub history: &'a History,
-    /// The object's key; `None` if the history has only one object.
-    pub key: Option<&'a Value>,
+    pub object: &'a Object,
 }
 
 /// The value that an operation leaves in a register, if it took effect.
@@ -21,7 +22,7 @@ fn written<'a>(op: &Op<'a>) -> Option<&'a Value> {
 
 impl<'a> Scene<'a> {
     fn ops(self) -> impl Iterator<Item = Op<'a>> {
-        self.history.ops().filter(move |op| self.key.is_none_or(|key| key == op.key))
+        self.object.indexes(self.history).map(move |index| self.history.op(index as usize))
     }
 
     fn who(self, op: &Op<'_>) -> String {

@@ -55,6 +55,8 @@ pub struct Clues {
     pub unparsed: Option<String>,
     /// A word such as `FAILED` that is read as the false condition of a write.
     pub vague_refusal: Option<String>,
+    /// A function, and its answer that is read as a refusal but may be an error.
+    pub doubtful_refusal: Option<(String, &'static str)>,
     /// Updates count no row although others write their value too, so they may have matched a row without changing it.
     pub has_idle_updates: bool,
     /// A number has too many digits, and is kept as a text.

@@ -34,6 +34,8 @@ pub struct Notation {
     pub(crate) unanswering: Vec<String>,
     /// Whether some of those answers may be errors.
     pub(crate) doubts_ignored: bool,
+    /// Whether `false` or null may be the error of a delete or a conditional write.
+    pub(crate) doubts_refusals: bool,
 }
 
 /// That of a history for which the user has said nothing.
@@ -48,6 +50,7 @@ pub(crate) static USUAL: Notation = Notation {
     counts_changed_rows: false,
     unanswering: Vec::new(),
     doubts_ignored: false,
+    doubts_refusals: false,
 };
 
 impl Notation {
@@ -93,6 +96,17 @@ impl Notation {
     /// The same, but an ignored answer leaves the outcome open if it may be an error. `None` if none is ignored.
     pub fn doubting_ignored(&self) -> Option<Notation> {
         (!self.unanswering.is_empty()).then(|| Notation { doubts_ignored: true, ..self.clone() })
+    }
+
+    /// The same, but a refusal that may be an error leaves the outcome open.
+    #[must_use]
+    pub fn doubting_refusals(&self) -> Notation {
+        Notation { doubts_refusals: true, ..self.clone() }
+    }
+
+    /// Whether the user has named a field for outcomes, which the statuses are then meant for.
+    pub(crate) fn renames_outcomes(&self) -> bool {
+        self.fields.iter().any(|(_, to)| matches!(fields::field(to).0, Field::Type | Field::Status))
     }
 
     /// The same without these fields, if they would say whether there was a row or an error.

@@ -187,7 +187,8 @@ pub(super) fn weak_default(by: &By) -> Option<String> {
 pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
     let is_of_registers = matches!(by, By::Linear(_)) && by.functions().starts_with(REGISTER);
     // An update of an existing row has become a transaction that deletes it first.
-    let is_update = |op: &Op<'_>| op.f == "txn" && super::infer::micro_names(op).next() == Some("delete");
+    let is_update =
+        |op: &Op<'_>| op.f == "txn" && super::doubts::steps(op).first().is_some_and(|it| it.0 == "delete");
     if is_of_registers
         && history.function("txn").is_some()
         && let Some(update) = history.ops().find(is_update)

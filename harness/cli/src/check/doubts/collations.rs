@@ -81,45 +81,74 @@ fn in_text(key: &Value, new: fn(&str) -> String) -> Value {
     key.as_str().map_or_else(|| key.clone(), |it| Value::str(new(it)))
 }
 
+/// The ways in which stores compare.
+const WAYS: [(&str, Convert); 7] = [
+    ("as numbers", |key| {
+        let number =
+            |text: &str| text.parse().map(Value::Int).ok().or_else(|| Value::float(text.parse().ok()?));
+        key.as_str().and_then(number).unwrap_or_else(|| key.clone())
+    }),
+    ("as texts", |key| {
+        if key.as_int().is_some() || key.as_float().is_some() {
+            Value::str(key.to_string())
+        } else {
+            key.clone()
+        }
+    }),
+    ("without the case of ASCII letters", |key| in_text(key, str::to_ascii_lowercase)),
+    ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
+    ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
+    ("without case, accents and punctuation", |key| in_text(key, letters)),
+    ("first without case, accents and punctuation", |key| {
+        in_text(key, |it| format!("{}\0{it}", letters(it)))
+    }),
+];
+
+/// The least of these that a conversion changes.
+fn changed(all: &HashSet<&Value>, convert: Convert) -> Option<Value> {
+    all.iter().copied().filter(|it| convert(it) != **it).min().cloned()
+}
+
+/// The least of these that a conversion makes equal to another.
+fn shared(all: &HashSet<&Value>, convert: Convert) -> Option<Value> {
+    let mut forms = HashMap::<Value, usize>::new();
+    all.iter().for_each(|it| *forms.entry(convert(it)).or_default() += 1);
+    all.iter().copied().filter(|it| convert(it) != **it && forms[&convert(it)] > 1).min().cloned()
+}
+
+/// A collation merges the elements of a set, and orders those of a priority queue.
+pub(super) fn of_elements(
+    history: &History,
+    are_ordered: bool,
+    is_valid: impl Fn(&History) -> bool,
+) -> Option<Doubt> {
+    (history.len() >= HABIT_MIN).then_some(())?;
+    let items = history.ops().flat_map(|op| op.input.as_list().unwrap_or(std::slice::from_ref(op.input)));
+    let elements = HashSet::<&Value>::from_iter(items);
+    WAYS.into_iter().find_map(|(how, convert)| {
+        let example = if are_ordered { changed(&elements, convert) } else { shared(&elements, convert) }?;
+        let converted = |whole: &Value| each(&convert(whole), |_, it| convert(it));
+        let other = with_values(history, |op| Some([op.key.clone(), converted(op.input), converted(op.output)]));
+        let advice = format!(
+            "the history is valid only if elements such as {example} are compared {how}. If they should be, record them in that form, in \
+             JSON lines; if not, pass --literal"
+        );
+        is_valid(&other).then_some(Doubt { other, advice })
+    })
+}
+
 /// Keys that are recorded as numbers may be texts in the store or the reverse, and collations ignore padding or punctuation. Scans with a
 /// limit often look sorted either way.
 fn other_orders(history: &History, is_valid: impl Fn(&History) -> bool) -> Option<Doubt> {
     (history.len() >= HABIT_MIN).then_some(())?;
-    let ways: [(&str, Convert); _] = [
-        ("as numbers", |key| {
-            let number =
-                |text: &str| text.parse().map(Value::Int).ok().or_else(|| Value::float(text.parse().ok()?));
-            key.as_str().and_then(number).unwrap_or_else(|| key.clone())
-        }),
-        ("as texts", |key| {
-            if key.as_int().is_some() || key.as_float().is_some() {
-                Value::str(key.to_string())
-            } else {
-                key.clone()
-            }
-        }),
-        ("without the case of ASCII letters", |key| in_text(key, str::to_ascii_lowercase)),
-        ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
-        ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
-        ("without case, accents and punctuation", |key| in_text(key, letters)),
-        ("first without case, accents and punctuation", |key| {
-            in_text(key, |it| format!("{}\0{it}", letters(it)))
-        }),
-    ];
     let (keys, has_ranges) =
         (HashSet::<&Value>::from_iter(all_steps(history).map(|step| step.1)), has_ranges(history));
     let (values, expected) = (selected_values(history).unwrap_or_default(), compared_values(history));
-    ways.into_iter().find_map(|(how, convert)| {
-        let changed = |all: &HashSet<&Value>| all.iter().copied().filter(|it| convert(it) != **it).min().cloned();
-        let shared = |all: &HashSet<&Value>| {
-            let mut forms = HashMap::<Value, usize>::new();
-            all.iter().for_each(|it| *forms.entry(convert(it)).or_default() += 1);
-            all.iter().copied().filter(|it| convert(it) != **it && forms[&convert(it)] > 1).min().cloned()
-        };
-        let shared_key = shared(&keys);
+    WAYS.into_iter().find_map(|(how, convert)| {
+        let shared_key = shared(&keys, convert);
         let of_keys = |history: &History| with_values(history, |op| Some(with_keys(op, convert)));
-        let key = shared_key.clone().or_else(|| changed(&keys).filter(|_| has_ranges));
-        let value = changed(&values).or_else(|| shared(&expected));
+        let key = shared_key.clone().or_else(|| changed(&keys, convert).filter(|_| has_ranges));
+        let value = changed(&values, convert).or_else(|| shared(&expected, convert));
         let ask = |what: &str, example: &Value, other: History| {
             let advice = format!(
                 "the history is valid only if {what} such as {example} are compared {how}. If they should be, record them and the bounds in \

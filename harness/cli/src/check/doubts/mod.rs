@@ -152,6 +152,8 @@ pub(super) fn settle(
         (true, &|history| conventions::other_bounds(history, is_valid)),
         (true, &conventions::patterns),
         (true, &|history| collations::fitting(history, is_valid)),
+        (by.model() == "priority-queue", &|history| collations::of_elements(history, true, is_valid)),
+        (by.model().starts_with("set"), &|history| collations::of_elements(history, false, is_valid)),
         (true, &|history| {
             collations::fitting(&with_upper_bounds(history).filter(|it| !is_valid(it))?, is_valid)
         }),

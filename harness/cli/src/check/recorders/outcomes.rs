@@ -599,3 +599,34 @@ fn floats_may_be_compared_as_texts() {
     calls.extend(vec![json!(["scan", null, {"from": 0.5, "to": 99.5, "limit": 1}, [[10.25, 2]]]); 30]);
     assert!(of_calls(&json!(calls), "").unwrap_err().contains("as texts"));
 }
+
+#[test]
+fn false_beside_counts_may_be_an_error() {
+    for (f, input, [yes, no]) in [
+        ("del", json!(null), [json!(1), json!(0)]),
+        ("del", json!(null), [json!(5), json!(null)]),
+        ("put-if-present", json!(6), [json!(1), json!(0)]),
+        ("cas", json!([5, 6]), [json!(1), json!(0)]),
+    ] {
+        let calls =
+            json!([["put", "a", 5, null], [f, "a", input, false], [f, "a", input, yes], [f, "b", input, no]]);
+        assert!(of_calls(&calls, "").unwrap_err().contains("may be an error"), "{calls}");
+        let verdicts =
+            ["--status false=fail", "--status false=info", "--literal"].map(|it| of_calls(&calls, it));
+        assert_eq!(verdicts, [super::Valid::Yes, super::Valid::Yes, super::Valid::No].map(Ok), "{calls}");
+    }
+}
+
+#[test]
+fn a_status_of_an_error_reaches_deletes() {
+    let calls = json!([
+        ["put", "a", 5, null],
+        ["del", "a", null, null],
+        ["del", "a", null, true],
+        ["del", "a", null, false]
+    ]);
+    assert_eq!(of_calls(&calls, "--status null=fail"), Ok(super::Valid::Yes));
+    let calls = json!([["put", "a", 5, null], ["del", "a", null, false], ["del", "a", null, true]]);
+    assert!(of_calls(&calls, "--status false=fail").unwrap_err().contains("no other way"));
+    assert_eq!(of_calls(&calls, ""), Ok(super::Valid::No));
+}

@@ -198,3 +198,11 @@ fn a_step_may_remove_a_default() {
     };
     assert_eq!([0, 8].map(|it| valid(&history(it), "")), [Ok(Valid::Yes), Ok(Valid::No)]);
 }
+
+#[test]
+fn false_beside_counts_of_steps_is_refused() {
+    let answer: Answer =
+        |at, _, said| if at % 9 == 0 { json!(false) } else { either(said, json!(1), json!(0)) };
+    let history = recorder("del", answer, 2)(Store::Map("del").run(1, false));
+    assert!(valid(&history, "").unwrap_err().contains("false may be an error"));
+}

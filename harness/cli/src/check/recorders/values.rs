@@ -672,3 +672,26 @@ fn null_may_equal_nothing() {
     assert!(judged("put|c|1|").unwrap_err().contains("equals nothing"));
     assert_eq!(judged("cas|c|[null,1]|true"), Ok(Valid::No));
 }
+
+#[test]
+fn elements_may_be_compared_without_case() {
+    let judged = |round: &dyn Fn(usize) -> Json, flags: &str| {
+        let calls = (0..12).flat_map(|it| round(it).as_array().unwrap().clone());
+        let record = |(at, it): (i64, Json)| json!({"f": it[0], "input": it[1], "output": it[2], "start": 2 * at, "end": 2 * at + 1});
+        valid(&lines((0..).zip(calls).map(record).collect()), flags)
+    };
+    let set = |_| {
+        json!([["add", "Ann", null], ["read", null, ["Ann"]], ["remove", "ann", null], ["read", null, []]])
+    };
+    let queue = |at| {
+        let all = ["a", "B", "c"].map(|it| format!("{it}{at}"));
+        let enqueues = all.iter().map(|it| json!(["enqueue", it, null]));
+        Json::from_iter(enqueues.chain(all.iter().map(|it| json!(["dequeue", null, it]))))
+    };
+    for (round, model) in
+        [(&set as &dyn Fn(usize) -> Json, "--model set"), (&queue, "--model priority-queue")]
+    {
+        assert!(judged(round, model).unwrap_err().contains("without the case"), "{model}");
+        assert_eq!(judged(round, &format!("{model} --literal")), Ok(Valid::No));
+    }
+}

@@ -79,3 +79,30 @@ fn the_number_of_a_line_is_no_version() {
     let numbered = numbered.lines().zip(1..).map(|(line, at)| format!("{{\"index\":{at},{}\n", &line[1..]));
     assert_eq!(valid(&String::from_iter(numbered), "--model ordered-map --ignore-field note"), Ok(Valid::No));
 }
+
+#[test]
+fn a_tag_without_an_order_may_be_a_condition() {
+    let forms: [fn(i64) -> Json; _] = [
+        |it| json!(format!("{:x}", it.wrapping_mul(0x5851_f42d_4c95_7f2d))),
+        |it| json!(it as f64 + 0.5),
+        |it| json!(format!("2024-05-01T12:00:00.{it}Z")),
+    ];
+    for (form, field) in forms.into_iter().flat_map(|it| [(it, "_etag"), (it, "_token")]) {
+        let tagged = |line: &str| {
+            let mut call: Json = serde_json::from_str(line).unwrap();
+            if let Some(version) = call[field].as_i64() {
+                call[field] = form(version);
+            }
+            call
+        };
+        let judged = |versions| {
+            let deletes = [0, 1].map(|key| json!({"f": "delete", "key": key, "start": 1000, "end": 1001}));
+            let calls = history("put-if-present", field, versions);
+            valid(&lines(calls.lines().map(tagged).chain(deletes).collect()), "--model ordered-map")
+        };
+        for judged in [Versions::Checked, Versions::Unchecked].map(judged) {
+            assert!(judged.as_ref().is_err_and(|why| why.contains("condition")), "{field}: {judged:?}");
+        }
+        assert_eq!(judged(Versions::Made), Ok(Valid::Yes), "{field}");
+    }
+}

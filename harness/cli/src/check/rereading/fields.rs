@@ -85,6 +85,13 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
         );
         offer(VIOLATION, renames.notation.with_status(word, "info"), |_, _| true, advice);
     }
+    if let Some((f, word)) = &clues.doubtful_refusal {
+        let advice = format!(
+            "`{f}` answers {word}, which may be an error. If so, pass --status {word}=fail or =info, or where the function has no other way \
+             to say no, record those calls with that `type`; if not, pass --literal"
+        );
+        offer(VIOLATION, Some(renames.notation.doubting_refusals()), |_, _| true, advice);
+    }
     if clues.has_idle_updates {
         let advice = "if an update answers whether it has changed its row, as in MySQL, record whether it has matched one; if not, pass --literal";
         offer(VIOLATION, Some(renames.notation.counting_changed_rows()), |_, _| true, advice.to_owned());

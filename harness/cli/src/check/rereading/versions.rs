@@ -25,6 +25,7 @@ struct Call<'a> {
     kind: Kind,
     key: &'a Value,
     field: Option<&'a Json>,
+    version: Option<i64>,
 }
 
 impl<'a> Call<'a> {
@@ -50,20 +51,45 @@ impl<'a> Call<'a> {
                 .into_iter()
                 .find(|it| kinds.contains(it))?;
             let field = history.meta(op.index as usize).and_then(|it| it.more.get(KEPT));
-            Some(Call { op, kind, key, field: field.filter(|it| !it.is_null()) })
+            Some(Call {
+                op,
+                kind,
+                key,
+                field: field.filter(|it| !it.is_null()),
+                version: field.and_then(number).filter(|it| *it > 0),
+            })
         };
-        history.ops().filter_map(call).collect()
-    }
-
-    /// CouchDB's revisions begin with their number.
-    fn version(&self) -> Option<i64> {
-        let field = self.field?;
-        field.as_i64().or_else(|| field.as_str()?.split('-').next()?.parse().ok()).filter(|it| *it > 0)
+        let mut all = Vec::from_iter(history.ops().filter_map(call));
+        if are_tags(&all) {
+            // Tags such as ETags have no order but that in which they appear.
+            let mut in_order = Vec::from_iter(all.iter_mut().filter(|it| it.field.is_some_and(is_tag)));
+            in_order.sort_by_key(|it| it.op.end);
+            let mut ranks = HashMap::new();
+            for (rank, call) in (1..).zip(in_order) {
+                call.version = Some(*ranks.entry(call.field).or_insert(rank));
+            }
+        }
+        all
     }
 
     fn is_done(&self, kind: Kind) -> bool {
         self.kind == kind && self.op.outcome == Outcome::Ok
     }
+}
+
+/// CouchDB's revisions begin with their number.
+fn number(field: &Json) -> Option<i64> {
+    field.as_i64().or_else(|| field.as_str()?.split('-').next()?.parse().ok())
+}
+
+fn is_tag(field: &Json) -> bool {
+    field.is_f64() || field.as_str().is_some_and(|it| !it.is_empty())
+}
+
+/// Whether the versions are no numbers. A UUID may begin with digits by chance, and a date does so always.
+fn are_tags(calls: &[Call<'_>]) -> bool {
+    let is_date = |it: &Json| it.as_str().is_some_and(|it| it.matches('-').count() > 1);
+    calls.iter().filter_map(|it| it.field).any(|it| is_tag(it) && (number(it).is_none() || is_date(it)))
 }
 
 /// The skipped fields that may be versions. Those of other names must show that in their values.
@@ -91,7 +117,7 @@ fn follows_values(calls: &[Call<'_>]) -> bool {
         let deleted = deletes.entry(call.key).or_insert(0);
         *deleted += usize::from(call.kind == Kind::Delete);
         let is_row = call.is_done(Kind::Read) && !call.op.output.is_nil();
-        let Some(version) = call.version().filter(|_| is_row) else { continue };
+        let Some(version) = call.version.filter(|_| is_row) else { continue };
         match values.insert((call.key, version), (call.op.output, *deleted)) {
             Some((before, _)) if before == call.op.output => repeated += 1,
             Some((_, then)) if then == *deleted => others += 1,
@@ -99,8 +125,9 @@ fn follows_values(calls: &[Call<'_>]) -> bool {
         }
     }
     let rows = HashSet::<&Value>::from_iter(values.keys().map(|it| it.0));
-    // A read that overlaps a delete may see either row.
-    repeated >= SYSTEMATIC && others <= deletes.values().sum() && values.len() >= rows.len() + SYSTEMATIC
+    // A read that overlaps a delete may see either row. Tags do not begin again, but the names of nodes come back.
+    let allowed = if are_tags(calls) { repeated / 20 } else { deletes.values().sum() };
+    repeated >= SYSTEMATIC && others <= allowed && values.len() >= rows.len() + SYSTEMATIC
 }
 
 /// The readings in which a change says no because of its version.
@@ -127,9 +154,10 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
 
 /// Reads answer the revision of the whole store too, and no change is declined with an earlier one than a completed operation has.
 fn is_of_store(calls: &[Call<'_>]) -> bool {
-    let seen = Latest::of(calls.iter().filter_map(|it| Some((it.op.end, it.version()?))));
-    let is_current = |it: &Call<'_>| it.version().is_none() || it.version() >= seen.before(it.op.start);
-    calls.iter().any(|it| it.kind == Kind::Read && it.version().is_some())
+    let seen = Latest::of(calls.iter().filter_map(|it| Some((it.op.end, it.version?))));
+    let is_current = |it: &Call<'_>| it.version.is_none() || it.version >= seen.before(it.op.start);
+    !are_tags(calls)
+        && calls.iter().any(|it| it.kind == Kind::Read && it.version.is_some())
         && calls.iter().filter(|it| it.kind == Kind::Declined).all(is_current)
 }
 
@@ -155,9 +183,9 @@ fn outdated<'a>(row: &[&Call<'a>]) -> Option<Op<'a>> {
     let deleted = Latest::of(deletes.map(|it| (it.op.start, it.op.end)));
     let shown = row.iter().filter(|it| it.is_done(Kind::Read) || it.is_done(Kind::Write));
     // Each comes with its start, so that the one that began last is found.
-    let shown = Latest::of(shown.filter_map(|it| Some((it.op.end, (it.op.start, it.version()?)))));
+    let shown = Latest::of(shown.filter_map(|it| Some((it.op.end, (it.op.start, it.version?)))));
     let is_outdated = |change: &Call<'_>| {
-        let ((start, seen), version) = (shown.before(change.op.start)?, change.version()?);
+        let ((start, seen), version) = (shown.before(change.op.start)?, change.version?);
         let (until, is_behind) = match change.kind {
             Kind::Write => (change.op.end, version <= seen),
             // A delete may answer the version of the row that it removes.
@@ -178,33 +206,35 @@ pub(super) fn as_condition(name: &str, renames: &Renames, read: Read<'_>) -> Opt
     let history = &read(&renames.with_notation(renames.notation.with_field(name, KEPT)?), 0)?;
     let calls = Call::all(history);
     (is_named(name) || follows_values(&calls)).then_some(())?;
-    let version = |it: &Call<'_>| {
-        let text = it.field?.as_str().filter(|it| !it.is_empty() && it.parse::<i64>().is_err());
-        text.map(str::to_owned).or_else(|| Some(it.version()?.to_string()))
-    };
     // A constant is the version of a program or a format.
-    let versions = calls.iter().filter(|it| it.kind != Kind::Read).filter_map(version);
-    HashSet::<String>::from_iter(versions).iter().nth(SYSTEMATIC - 1)?;
+    let versions = calls.iter().filter(|it| it.kind != Kind::Read).filter_map(|it| it.version);
+    HashSet::<i64>::from_iter(versions).iter().nth(SYSTEMATIC - 1)?;
     let is_refused = |op: &Op<'_>| {
         op.outcome != Outcome::Ok
             && error(history, op).map_or(op.outcome == Outcome::Fail, |it| !names_outage(it))
     };
     let changes = calls.iter().filter(|it| matches!(it.kind, Kind::Write | Kind::Delete));
-    let refused = changes.filter(|it| is_refused(&it.op) && version(it).is_some()).nth(SYSTEMATIC - 1);
+    let refused = changes.filter(|it| is_refused(&it.op) && it.version.is_some()).nth(SYSTEMATIC - 1);
     let mut rows = HashMap::<&Value, Vec<&Call<'_>>>::new();
     calls.iter().for_each(|it| rows.entry(it.key).or_default().push(it));
     let repeated = |row: &[&Call<'_>]| {
         let mut used = HashSet::new();
         row.iter().all(|it| it.kind != Kind::Delete).then_some(())?;
         let mut written = row.iter().filter(|it| it.is_done(Kind::Write));
-        written.find(|it| version(it).is_some_and(|it| !used.insert(it))).map(|it| it.op.index)
+        written.find(|it| it.version.is_some_and(|it| !used.insert(it))).map(|it| it.op.index)
     };
     let in_rows =
         || rows.values().filter_map(|row| repeated(row).or_else(|| Some(outdated(row)?.index))).min();
     let example = refused.map(|it| it.op.index).or_else(in_rows)?;
+    let if_made = if are_tags(&calls) {
+        String::new()
+    } else {
+        format!(
+            "if it is the version that was made, pass --field {name}=commit_ts --model versioned-register; "
+        )
+    };
     Some(format!(
         "the field `{name}` of operation #{example} may be its condition, which squall would not judge. If so, record it as a `cas` from the \
-         value that was read with that version; if it is the version that was made, pass --field {name}=commit_ts --model versioned-register; \
-         to judge only the values, pass --ignore-field {name}"
+         value that was read with that version; {if_made}to judge only the values, pass --ignore-field {name}"
     ))
 }

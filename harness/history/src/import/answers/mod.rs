@@ -9,6 +9,7 @@ mod cas;
 mod counts;
 mod declined;
 mod deletes;
+mod errors;
 mod evidence;
 mod forms;
 mod ignored;
@@ -54,6 +55,7 @@ pub(super) fn settle(
     deletes::drop_ignored(history, notation);
     counts::settle(history, notation);
     history.clues.vague_refusal = may_have_maps.then(|| declined::vague_refusal(history, notation)).flatten();
+    errors::settle(history, notation)?;
     cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;

@@ -98,6 +98,25 @@ impl Notation {
         (!self.unanswering.is_empty()).then(|| Notation { doubts_ignored: true, ..self.clone() })
     }
 
+    /// The same with what another notation of the same history adds. Where both name a word, this one counts.
+    #[must_use]
+    pub fn merged(&self, other: &Notation) -> Notation {
+        let both = |own: &[(String, String)], more: &[(String, String)]| {
+            Vec::from_iter(own.iter().chain(more.iter().filter(|it| !own.contains(it))).cloned())
+        };
+        Notation {
+            fields: both(&self.fields, &other.fields),
+            statuses: both(&self.statuses, &other.statuses),
+            keeps_spelling: self.keeps_spelling || other.keeps_spelling,
+            keeps_keys: self.keeps_keys || other.keeps_keys,
+            keeps_values: self.keeps_values || other.keeps_values,
+            counts_changed_rows: self.counts_changed_rows || other.counts_changed_rows,
+            doubts_ignored: self.doubts_ignored || other.doubts_ignored,
+            doubts_refusals: self.doubts_refusals || other.doubts_refusals,
+            ..self.clone()
+        }
+    }
+
     /// The same, but a refusal that may be an error leaves the outcome open.
     #[must_use]
     pub fn doubting_refusals(&self) -> Notation {

@@ -82,7 +82,7 @@ fn in_text(key: &Value, new: fn(&str) -> String) -> Value {
 }
 
 /// The ways in which stores compare.
-const WAYS: [(&str, Convert); 7] = [
+const WAYS: [(&str, Convert); 9] = [
     ("as numbers", |key| {
         let number =
             |text: &str| text.parse().map(Value::Int).ok().or_else(|| Value::float(text.parse().ok()?));
@@ -98,6 +98,10 @@ const WAYS: [(&str, Convert); 7] = [
     ("without the case of ASCII letters", |key| in_text(key, str::to_ascii_lowercase)),
     ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
     ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
+    ("in a normal form of Unicode", |key| in_text(key, |it| it.nfc().collect())),
+    ("as paths", |key| {
+        in_text(key, |it| Vec::from_iter(it.split('/').filter(|part| !matches!(*part, "" | "."))).join("/"))
+    }),
     ("without case, accents and punctuation", |key| in_text(key, letters)),
     ("first without case, accents and punctuation", |key| {
         in_text(key, |it| format!("{}\0{it}", letters(it)))

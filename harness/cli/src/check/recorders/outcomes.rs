@@ -630,3 +630,31 @@ fn a_status_of_an_error_reaches_deletes() {
     assert!(of_calls(&calls, "--status false=fail").unwrap_err().contains("no other way"));
     assert_eq!(of_calls(&calls, ""), Ok(super::Valid::No));
 }
+
+#[test]
+fn two_habits_of_a_recorder_are_no_violation() {
+    let calls = json!([
+        ["put", "a", 5, null],
+        ["put-if-present", "a", 5, 0],
+        ["put-if-present", "a", 6, 1],
+        ["del", "a", null, false],
+        ["del", "a", null, 1],
+        ["del", "a", null, 0]
+    ]);
+    assert!(of_calls(&calls, "").unwrap_err().contains("how the file is read"));
+    assert_eq!(of_calls(&calls, "--literal"), Ok(super::Valid::No));
+}
+
+#[test]
+fn null_beside_counts_may_be_an_error() {
+    let answers = [json!(null), json!(1), json!(0)];
+    let alone = answers.iter().map(|it| json!(["del", "a", null, it]));
+    let in_steps =
+        answers.iter().map(|it| json!(["txn", null, [["delete", "a", null]], [["delete", "a", it]]]));
+    for deletes in [Vec::from_iter(alone), Vec::from_iter(in_steps)] {
+        let calls = Json::from_iter([json!(["put", "a", 5, null])].into_iter().chain(deletes));
+        assert!(of_calls(&calls, "").unwrap_err().contains("may be an error"), "{calls}");
+        assert_eq!(of_calls(&calls, "--status null=ok"), Ok(super::Valid::No), "{calls}");
+        assert_ne!(of_calls(&calls, "--status null=fail"), Ok(super::Valid::No), "{calls}");
+    }
+}

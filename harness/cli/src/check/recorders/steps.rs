@@ -107,6 +107,7 @@ fn steps_that_never_find_a_row_may_say_nothing() {
 fn replies_of_drivers_are_judged_in_steps_and_alone() {
     let forms: [Answer; _] = [
         |_, _, said| json!({"acknowledged": true, "deletedCount": u8::from(*said == true)}),
+        |_, _, said| json!({"command": "DELETE", "rowCount": u8::from(*said == true)}),
         |at, _, said| json!({"changes": u8::from(*said == true), "lastInsertRowid": at}),
         |_, row, said| {
             either(said, json!({"value": row, "found": true}), json!({"value": null, "found": false}))

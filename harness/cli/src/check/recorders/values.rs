@@ -695,3 +695,15 @@ fn elements_may_be_compared_without_case() {
         assert_eq!(judged(round, &format!("{model} --literal")), Ok(Valid::No));
     }
 }
+
+#[test]
+fn keys_may_be_normalized() {
+    for [one, same, other] in [["caf\u{e9}", "cafe\u{301}", "cafe"], ["/a/b", "/a/b/", "/ab"]] {
+        let round = |at: i64| {
+            let calls = [("put", one, 2 * at), ("put", other, 2 * at + 1), ("get", same, 2 * at)];
+            (3 * at..).zip(calls).map(|(at, (f, key, value))| json!({"f": f, "key": key, "value": value, "start": 2 * at, "end": 2 * at + 1}))
+        };
+        let history = lines((0..20).flat_map(round).collect());
+        assert!(valid(&history, "--model register").unwrap_err().contains("are compared"), "{one}");
+    }
+}

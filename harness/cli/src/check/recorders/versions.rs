@@ -106,3 +106,24 @@ fn a_tag_without_an_order_may_be_a_condition() {
         assert_eq!(judged(Versions::Made), Ok(Valid::Yes), "{field}");
     }
 }
+
+#[test]
+fn a_version_may_be_a_part_of_metadata() {
+    for (field, versions) in
+        ["meta", "metadata"].into_iter().flat_map(|it| [(it, Versions::Checked), (it, Versions::Made)])
+    {
+        let nested = |line: &str| {
+            let mut call: Json = serde_json::from_str(line).unwrap();
+            call[field] = json!({"name": "x", "resourceVersion": call[field]});
+            call
+        };
+        let judged = valid(
+            &lines(history("delete", field, versions).lines().map(nested).collect()),
+            "--model ordered-map",
+        );
+        match versions {
+            Versions::Made => assert_eq!(judged, Ok(Valid::Yes), "{field}"),
+            _ => assert!(judged.unwrap_err().contains("condition"), "{field}"),
+        }
+    }
+}

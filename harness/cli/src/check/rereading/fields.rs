@@ -22,6 +22,7 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
         let Some(other) = notation.map(|it| renames.with_notation(it)) else { return };
         all.push(Other {
             doubts,
+            notation: Some(other.notation.clone()),
             histories: at_most_one(move |read| {
                 read(&other, 0).filter(|it| read(renames, 0).is_some_and(|first| is_plausible(&first, it)))
             }),

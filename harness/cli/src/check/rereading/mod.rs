@@ -8,13 +8,14 @@ mod ties;
 mod times;
 mod versions;
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use squall_checkers::internal::only_for_verdict;
 use squall_checkers::{Valid, Verdict};
 use squall_history::import::{Format, Held};
-use squall_history::internal::{clues, with_ordered_ties};
+use squall_history::internal::{Notation, clues, with_ordered_ties};
 use squall_history::{History, plain_name, usual_name};
 
 use super::checker::By;
@@ -34,6 +35,8 @@ type Make<'a> = Box<dyn Fn(Read<'_>) -> Vec<History> + 'a>;
 struct Other<'a> {
     /// The verdicts that it puts in doubt.
     doubts: &'static [Valid],
+    /// The notation that makes this reading, if that is all there is to it. Then other readings can build on it.
+    notation: Option<Notation>,
     histories: Make<'a>,
     /// What is unclear, and how to say what it means.
     advice: String,
@@ -161,11 +164,15 @@ impl<'a> Rereading<'a> {
         let rows = (matches!(by, By::Linear(_)) && by.functions() == REGISTER)
             .then(|| By::find(Some("ordered-map"), None, initial(case.args).ok()?).ok())
             .flatten();
-        for other in self
+        let others = self
             .others
             .iter()
-            .filter(|it| it.doubts.contains(&valid) && !(case.is_literal && it.doubts == VIOLATION))
-        {
+            .filter(|it| it.doubts.contains(&valid) && !(case.is_literal && it.doubts == VIOLATION));
+        // A recorder may have several habits, and a violation may only vanish with all of them.
+        let mut habits = Vec::new();
+        let mut tries = VecDeque::from_iter(others.clone().map(|other| (other, None::<Notation>)));
+        let mut are_combined = valid == Valid::Yes;
+        while let Some((other, base)) = tries.pop_front() {
             let differs = |history: History| {
                 if case.budget.is_stopped() {
                     return true;
@@ -186,7 +193,12 @@ impl<'a> Rereading<'a> {
                 };
                 !judged.is_ok_and(|(by, other)| agree(&other, &verdict) && !is_hidden(&by))
             };
-            let differs = (other.histories)(read).into_iter().any(differs);
+            let histories = (other.histories)(&|renames, error| match &base {
+                Some(base) => read(&renames.with_notation(renames.notation.merged(base)), error),
+                None => read(renames, error),
+            });
+            habits.extend(other.notation.as_ref().filter(|_| !histories.is_empty()));
+            let differs = histories.into_iter().any(differs);
             if case.budget.is_stopped() {
                 let why = format!(
                     "the time limit was reached before another reading was ruled out: {}",
@@ -196,6 +208,9 @@ impl<'a> Rereading<'a> {
             }
             if differs {
                 return Err(other.question());
+            }
+            if tries.is_empty() && !std::mem::replace(&mut are_combined, true) {
+                tries.extend(combinations(&habits, &Vec::from_iter(others.clone())));
             }
         }
         if self.times_decrease && !case.budget.is_stopped() && read(self.renames, 1).is_none() {
@@ -227,6 +242,21 @@ impl<'a> Rereading<'a> {
             None => verdict,
         })
     }
+}
+
+/// Each reading on top of each habit but its own, and on top of all of them.
+fn combinations<'o, 'a>(
+    habits: &[&Notation],
+    others: &[&'o Other<'a>],
+) -> Vec<(&'o Other<'a>, Option<Notation>)> {
+    let mut all = Vec::new();
+    for &other in others {
+        let is_own = |habit: &Notation| other.notation.as_ref().is_some_and(|own| std::ptr::eq(own, habit));
+        let bases = Vec::from_iter(habits.iter().filter(|it| !is_own(it)).map(|it| (*it).clone()));
+        let merged = bases.iter().cloned().reduce(|one, two| one.merged(&two)).filter(|_| bases.len() > 1);
+        all.extend(bases.into_iter().chain(merged).map(|base| (other, Some(base))));
+    }
+    all
 }
 
 /// The readings that need more than the history has kept.

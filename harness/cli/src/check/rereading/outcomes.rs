@@ -26,7 +26,7 @@ pub(super) fn others<'a>(history: &History, case: Case<'_>, renames: &'a Renames
             || usual == "txn" && !case.ignores("delete") && has_silent_steps(history)
         {
             all.extend(renames.notation.with_status("null", "not-found").map(|notation| Other {
-                doubts: SUCCESS,
+                doubts: SUCCESS, notation: None,
                 histories: at_most_one(move |read| read(&renames.with_notation(notation.clone()), 0)),
                 advice: "some deletes answer and others do not. Pass --status null=not-found if no answer means no row, or else \
                          --status null=ok"
@@ -60,6 +60,7 @@ fn changed<'a>(f: &str, change: Change, what: &str, renames: &'a Renames) -> Oth
     let (advice, f) = (format!("if `{f}` {what}; if not, pass --ignore-answers {f}"), f.to_owned());
     Other {
         doubts: SUCCESS,
+        notation: None,
         histories: at_most_one(move |read| Some(change(&read(renames, 0)?, &f))),
         advice,
     }

@@ -62,7 +62,7 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
                 columns(&history).iter().flat_map(|(path, column)| suggest(&history, path, column)).collect()
             };
             let advice = format!("if its field `{name}` {what}; if not, pass --ignore-field {name}");
-            all.push(Other { doubts, histories: Box::new(histories), advice });
+            all.push(Other { doubts, notation: None, histories: Box::new(histories), advice });
         }
     }
     all

@@ -22,7 +22,7 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
     let mut all = Vec::new();
     if decrease(history, renames) {
         all.push(Other {
-            doubts: EITHER,
+            doubts: EITHER, notation: None,
             histories: at_most_one(|read| read(renames, 1)),
             advice: "its lines are not in the order of their times. If the times are right, check with --clock-error 0.001us; \
                      if the lines are in the order of the events, pass --ignore-field time"
@@ -49,7 +49,7 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
             continue;
         };
         all.push(Other {
-            doubts: EITHER,
+            doubts: EITHER, notation: None,
             histories: at_most_one(move |read| read(&other, 0).filter(|it| clues(it).times_decrease).and_then(|_| read(&other, 1)).filter(has_one_clock)),
             advice: format!("if its field `{name}` is the time of an event, pass --field {name}=time; if not, --ignore-field {name}"),
         });
@@ -68,7 +68,7 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
         && history.ops().any(|op| op.process != history.op(0).process)
     {
         let histories = at_most_one(|read| read(renames, 0).map(|it| without_effects(&it)));
-        all.push(Other { doubts: VIOLATION, histories, advice: UNREAD.to_owned() });
+        all.push(Other { doubts: VIOLATION, notation: None, histories, advice: UNREAD.to_owned() });
     }
     let Some((name, unit)) = clues(history).duration.as_ref().filter(|_| history.len() >= HABIT_MIN) else {
         return all;
@@ -77,7 +77,12 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
     let mean = durations().fold(0, u64::saturating_add) / history.len() as u64;
     let resolution = resolution(durations()).max(resolution(history.ops().map(|op| op.start)));
     let mut widen = |by: u64, advice| {
-        all.push(Other { doubts: VIOLATION, histories: at_most_one(move |read| read(renames, by)), advice })
+        all.push(Other {
+            doubts: VIOLATION,
+            notation: None,
+            histories: at_most_one(move |read| read(renames, by)),
+            advice,
+        })
     };
     // Clients that are idle nearly all the time more likely have their starts and durations in different units.
     if concurrency(history) < IDLE && (unit.is_none() || !clues(history).has_units) {

@@ -10,6 +10,9 @@ use super::{Other, Read, VIOLATION, at_most_one};
 use crate::args::Renames;
 use crate::check::doubts::{SYSTEMATIC, error, is_of_jepsen, is_update, steps};
 
+/// The skipped fields whose parts may be versions, as in Kubernetes' `metadata.resourceVersion`.
+const HOLDERS: [&str; 8] = ["meta", "metadata", "_meta", "_metadata", "ext", "extra", "more", "other"];
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Read,
@@ -29,7 +32,7 @@ struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    fn all(history: &'a History) -> Vec<Self> {
+    fn all(history: &'a History, name: &str) -> Vec<Self> {
         // Reading has made a read of nothing of each update that was declined.
         let has_updates = history.ops().any(|op| is_update(&op));
         let call = |op: Op<'a>| {
@@ -51,6 +54,10 @@ impl<'a> Call<'a> {
                 .into_iter()
                 .find(|it| kinds.contains(it))?;
             let field = history.meta(op.index as usize).and_then(|it| it.more.get(KEPT));
+            let field = field.and_then(|it| match it.as_object() {
+                Some(parts) => parts.iter().find(|part| is_named_part(name, part.0)).map(|part| part.1),
+                None => Some(it).filter(|_| !HOLDERS.contains(&name)),
+            });
             Some(Call {
                 op,
                 kind,
@@ -94,8 +101,12 @@ fn are_tags(calls: &[Call<'_>]) -> bool {
 
 /// The skipped fields that may be versions. Those of other names must show that in their values.
 pub(super) fn fields(history: &History, renames: &Renames) -> Vec<String> {
+    // The parts of `meta` are known without reading the file again.
+    let has_version =
+        |at: usize| history.meta(at).is_some_and(|it| it.more.keys().any(|part| is_named_part("meta", part)));
     let may_be_version = |name: &&String| {
         !renames.ignored_fields.contains(name)
+            && (*name != "meta" || (0..history.len()).any(has_version))
             && (is_named(name)
                 || name.starts_with('_')
                 || ["index", "id", "seq"].contains(&&*plain_name(name)))
@@ -103,10 +114,16 @@ pub(super) fn fields(history: &History, renames: &Renames) -> Vec<String> {
     clues(history).skipped.iter().filter(may_be_version).filter(|_| !is_of_jepsen(history)).cloned().collect()
 }
 
+/// The `revision` in `meta` is by definition the one that was made.
+fn is_named_part(whole: &str, part: &str) -> bool {
+    (whole, part) != ("meta", "revision") && !HOLDERS.contains(&part) && is_named(part)
+}
+
 fn is_named(name: &str) -> bool {
+    let holds_one = HOLDERS.contains(&name);
     let name = plain_name(name.trim_start_matches('_'));
     let words = ["version", "revision", "rev", "etag", "cas", "match", "expected"];
-    name == "seq-no" || name.split('-').any(|it| words.contains(&it))
+    holds_one || name == "seq-no" || name.split('-').any(|it| words.contains(&it))
 }
 
 /// Whether reads show the field to be a version: it is repeated, but only with the same value of its row, and changes within rows.
@@ -140,14 +157,14 @@ pub(super) fn others<'a>(history: &History, renames: &'a Renames) -> Vec<Other<'
         );
         let histories = at_most_one(move |read| {
             let history = read(&keeping, 0)?;
-            let calls = Call::all(&history);
+            let calls = Call::all(&history, &name);
             let declined = calls.iter().filter(|it| it.kind == Kind::Declined && it.field.is_some());
             let declined = Vec::from_iter(declined.map(|it| it.op.index as usize));
             let is_of_row =
                 (is_named(&name) || follows_values(&calls)) && (name == "version" || !is_of_store(&calls));
             (!declined.is_empty() && is_of_row).then(|| failed(&history, &declined))
         });
-        Some(Other { doubts: VIOLATION, histories, advice })
+        Some(Other { doubts: VIOLATION, notation: None, histories, advice })
     };
     fields(history, renames).into_iter().filter_map(other).collect()
 }
@@ -204,7 +221,7 @@ fn outdated<'a>(row: &[&Call<'a>]) -> Option<Op<'a>> {
 /// Asks about a version that its changes cannot have made: refused ones have it too, two writes of a row have the same, or it is outdated.
 pub(super) fn as_condition(name: &str, renames: &Renames, read: Read<'_>) -> Option<String> {
     let history = &read(&renames.with_notation(renames.notation.with_field(name, KEPT)?), 0)?;
-    let calls = Call::all(history);
+    let calls = Call::all(history, name);
     (is_named(name) || follows_values(&calls)).then_some(())?;
     // A constant is the version of a program or a format.
     let versions = calls.iter().filter(|it| it.kind != Kind::Read).filter_map(|it| it.version);
@@ -226,7 +243,7 @@ pub(super) fn as_condition(name: &str, renames: &Renames, read: Read<'_>) -> Opt
     let in_rows =
         || rows.values().filter_map(|row| repeated(row).or_else(|| Some(outdated(row)?.index))).min();
     let example = refused.map(|it| it.op.index).or_else(in_rows)?;
-    let if_made = if are_tags(&calls) {
+    let if_made = if are_tags(&calls) || HOLDERS.contains(&name) {
         String::new()
     } else {
         format!(

@@ -333,9 +333,10 @@ fn removes_a_last_value(history: &History, known: &Functions, notation: &Notatio
 /// The number in an answer such as `{"deleted": 1}`, or else the answer.
 pub(super) fn count_in(answer: &Value) -> &Value {
     let is_count = |name: &Value| COUNTS.contains(&&*plain_name(&name.as_map_key()));
-    // MongoDB and SQLite's drivers add these to every count.
+    // The drivers of MongoDB, PostgreSQL and SQLite add these to every count.
     let says_nothing = |(name, part): &(Value, Value)| match &*plain_name(&name.as_map_key()) {
         "acknowledged" => *part == Value::Bool(true),
+        "command" => part.as_str().is_some(),
         name => name == "last-insert-rowid",
     };
     match answer.as_map() {

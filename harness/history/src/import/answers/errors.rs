@@ -15,6 +15,8 @@ struct Forms {
     has_zero: bool,
     /// Other numbers, and texts.
     has_values: bool,
+    /// Those of them that are not the count 1.
+    has_others: bool,
 }
 
 impl Forms {
@@ -27,7 +29,8 @@ impl Forms {
                 Value::Nil => forms.has_null = true,
                 Value::Int(0) => forms.has_zero = true,
                 Value::List(_) | Value::Map(_) => {}
-                _ => forms.has_values = true,
+                Value::Int(1) => forms.has_values = true,
+                _ => (forms.has_values, forms.has_others) = (true, true),
             }
         }
         forms
@@ -45,7 +48,7 @@ impl Forms {
 
 /// Gives these answers the status that the user has named for them, or notes that they may be errors.
 pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
-    refuse_in_steps(history)?;
+    refuse_in_steps(history, notation)?;
     let known = Functions::of(history);
     let (mut failed, mut unanswered, mut doubted) = (Vec::new(), Vec::new(), None);
     for (id, f) in history.functions().iter().enumerate() {
@@ -71,7 +74,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
                 _ if !is_there => continue,
                 Some("fail" | "info") if is_spare => false,
                 Some("fail" | "info") if is_contested => true,
-                None if is_spare && !answer.is_nil() => true,
+                None if is_spare && (!answer.is_nil() || is_delete && !forms.has_others) => true,
                 _ => continue,
             };
             let all = calls.clone().filter(|op| *op.output == answer).map(|op| op.index as usize);
@@ -95,18 +98,26 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
 }
 
 /// An error of one step leaves open what became of the others, so no status can settle it.
-fn refuse_in_steps(history: &History) -> Result<(), ImportError> {
+fn refuse_in_steps(history: &History, notation: &Notation) -> Result<(), ImportError> {
     fn answers<'a>(op: &Op<'a>) -> impl Iterator<Item = &'a Value> + use<'a> {
         steps(op.output).filter(|(name, _)| *name == "delete").filter_map(|(_, rest)| rest.get(1))
     }
     let Some(txn) = history.function("txn") else { return Ok(()) };
     let all = || history.ops_of(|f| f == txn).filter(|op| op.outcome == Outcome::Ok);
-    let Some(op) = all().find(|op| answers(op).any(|it| *it == Value::Bool(false))) else { return Ok(()) };
-    let said = || all().flat_map(|op| answers(&op));
-    let are_counts = said().all(|it| matches!(it, Value::Int(0..=1) | Value::Bool(false) | Value::Nil));
-    if are_counts && Forms::of(said()).has_zero {
-        let why = "other deletes answer 0, so false may be an error. If so, record the transaction as `fail` or `info`; if not, record 0";
-        return Err(unclear(&op, why));
+    let forms = Forms::of(all().flat_map(|op| answers(&op)));
+    let are_counts = forms.has_zero && !forms.has_others && !forms.has_true;
+    for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)] {
+        let may_be_error = match notation.status_of(word) {
+            Some("fail" | "info") => are_counts || forms.can_spare(&answer),
+            status => status.is_none() && are_counts,
+        };
+        if let Some(op) = all().take_while(|_| may_be_error).find(|op| answers(op).any(|it| *it == answer)) {
+            let why = format!(
+                "other deletes say yes and no in other ways, so {word} may be an error. If so, record the transaction as `fail` or `info`; \
+                 if not, pass --status {word}=ok or =not-found"
+            );
+            return Err(unclear(&op, &why));
+        }
     }
     Ok(())
 }

@@ -55,6 +55,8 @@ pub struct Clues {
     pub unparsed: Option<String>,
     /// A word such as `FAILED` that is read as the false condition of a write.
     pub vague_refusal: Option<String>,
+    /// Each name of a function or step in the file with the one that it is read as, if any are renamed.
+    pub functions: Vec<(String, String)>,
     /// A function, and its answer that is read as a refusal but may be an error.
     pub doubtful_refusal: Option<(String, &'static str)>,
     /// Updates count no row although others write their value too, so they may have matched a row without changing it.

@@ -35,6 +35,8 @@ pub(crate) struct Renames {
     pub meanings: Vec<Meaning>,
     /// The functions whose answers mean nothing.
     pub ignored: Vec<String>,
+    /// The same, under their names in the file.
+    pub ignored_as_written: Vec<String>,
     /// The fields that say nothing of the operations.
     pub ignored_fields: Vec<String>,
     pub is_literal: bool,
@@ -115,9 +117,9 @@ impl Renames {
         let functions = functions?;
         // A function has only its new name when its answers are judged.
         let renamed = |f: &String| functions.iter().find(|it| it.0 == *f).map_or(f, |it| &it.1).clone();
-        let ignored = Vec::from_iter(
-            given.try_get_many(IGNORE_ANSWERS).ok().flatten().into_iter().flatten().map(renamed),
-        );
+        let ignored_as_written: Vec<String> =
+            Vec::from_iter(given.try_get_many(IGNORE_ANSWERS).ok().flatten().into_iter().flatten().cloned());
+        let ignored = Vec::from_iter(ignored_as_written.iter().map(renamed));
         let notation = notation.ignoring(ignored_fields.iter()).without_answers_of(ignored.clone());
         let meanings =
             given.try_get_many::<Meaning>(ANSWERS).ok().flatten().into_iter().flatten().copied().collect();
@@ -126,6 +128,7 @@ impl Renames {
             notation: notation.with_initial(initial.unwrap_or_default()),
             meanings,
             ignored,
+            ignored_as_written,
             ignored_fields,
             is_literal: given.try_get_one(LITERAL).ok().flatten() == Some(&true),
         })

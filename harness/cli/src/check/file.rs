@@ -173,6 +173,9 @@ fn judge(
     if let Some(error) = read::without_values(&history).or_else(|| read::with_too_many_fields(&history)) {
         return Err(Problem::Refused(error));
     }
+    if let Some(error) = read::ignoring_too_much(&history, renames) {
+        return Err(Problem::Refused(error));
+    }
     if let Held::General(history) = &history
         && let Some(error) = numbers::unordered(history, by.is_some_and(|by| by.model() == "priority-queue"))
     {

@@ -53,6 +53,25 @@ pub(super) fn with_too_many_fields(history: &Held) -> Option<String> {
     ))
 }
 
+/// The error for a function whose answers are ignored, if its new name would take those of another with it.
+pub(super) fn ignoring_too_much(history: &Held, renames: &Renames) -> Option<String> {
+    let Held::General(history) = history else { return None };
+    let all = &clues(history).functions;
+    let is_ignored = |f: &str| renames.ignored_as_written.iter().any(|it| plain_name(it) == plain_name(f));
+    let mut renamed = all.iter().filter(|(written, new)| written != new && is_ignored(written));
+    renamed.find_map(|(written, new)| {
+        // The name of a delete in a model stands for all its spellings.
+        let is_same = |f: &str| {
+            plain_name(f) == plain_name(new) || new.starts_with("delete") && usual_name(&plain_name(f)) == Some(new)
+        };
+        let (other, _) = all.iter().find(|(other, its)| is_same(its) && !is_ignored(other))?;
+        Some(format!(
+            "--ignore-answers {written}: as `{new}` it is one function with `{other}`, whose answers would not be judged either. Record no \
+             answers for `{written}`, or pass --ignore-answers {other} too"
+        ))
+    })
+}
+
 /// Why a history would pass any check: nothing in it was answered, or nothing that could have shown a violation.
 pub(super) fn untested(history: &Held) -> Option<&'static str> {
     const NONE_OK: &str = "no operation is `ok`, so nothing was judged; if some were answered, give them an `end` or a completion";

@@ -1,5 +1,7 @@
 //! The function names of an imported history: the user's renames, and the limit on their number.
 
+use std::collections::BTreeSet;
+
 use super::keyed::is_transaction;
 use super::{ImportError, Reader};
 use crate::names::{GETDEL, is_swap, is_take, meant};
@@ -21,6 +23,8 @@ pub(super) fn refuse_renames(reader: &Reader<'_>, format: &str) -> Result<(), Im
 #[derive(Debug, Default)]
 pub(crate) struct Functions {
     renames: Vec<Rename>,
+    /// The names of functions and steps in the file, if any are renamed.
+    written: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -40,11 +44,17 @@ impl Functions {
         // A `getset` is a write already, and only its name tells its answers from those of others.
         let is_needed =
             |(from, to): &&(String, String)| !(is_swap(from) && meant(to) == Some("write") && !is_swap(to));
-        Functions { renames: renames.iter().filter(is_needed).map(rename).collect() }
+        Functions {
+            renames: renames.iter().filter(is_needed).map(rename).collect(),
+            written: BTreeSet::new(),
+        }
     }
 
     /// The new name of a function, if it has one.
     fn renamed(&mut self, name: &str) -> Option<&str> {
+        if !self.renames.is_empty() && !self.written.contains(name) {
+            self.written.insert(name.to_owned());
+        }
         let rename = self.renames.iter_mut().find(|rename| rename.from == name)?;
         rename.used = true;
         Some(&rename.to)
@@ -90,6 +100,8 @@ impl Functions {
         if let Some(txn) = history.function("txn").filter(|_| !self.renames.is_empty()) {
             history.change_values(txn, |value| self.renamed_steps(value));
         }
+        history.clues.functions =
+            self.written.iter().map(|it| (it.clone(), self.meant(it).to_owned())).collect();
         let unused = self.renames.iter().filter(|rename| !rename.used);
         unused
             .map(|Rename { from, to, .. }| format!("--function {from}={to}: no operation is named `{from}`"))

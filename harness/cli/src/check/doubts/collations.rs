@@ -77,12 +77,20 @@ pub(super) fn letters(text: &str) -> String {
     })
 }
 
+/// What MySQL's default collation compares: it keeps punctuation and spaces.
+fn unaccented(text: &str) -> String {
+    let form = |c: char| {
+        if c.is_alphanumeric() || is_combining_mark(c) { letters(&c.to_string()) } else { c.to_string() }
+    };
+    text.chars().map(form).collect()
+}
+
 fn in_text(key: &Value, new: fn(&str) -> String) -> Value {
     key.as_str().map_or_else(|| key.clone(), |it| Value::str(new(it)))
 }
 
 /// The ways in which stores compare.
-const WAYS: [(&str, Convert); 9] = [
+const WAYS: [(&str, Convert); 11] = [
     ("as numbers", |key| {
         let number =
             |text: &str| text.parse().map(Value::Int).ok().or_else(|| Value::float(text.parse().ok()?));
@@ -99,6 +107,8 @@ const WAYS: [(&str, Convert); 9] = [
     ("without trailing spaces", |key| in_text(key, |it| it.trim_end().to_owned())),
     ("without case and trailing spaces", |key| in_text(key, |it| it.trim_end().to_lowercase())),
     ("in a normal form of Unicode", |key| in_text(key, |it| it.nfc().collect())),
+    ("without case and accents", |key| in_text(key, unaccented)),
+    ("without case, accents and trailing spaces", |key| in_text(key, |it| unaccented(it.trim_end()))),
     ("as paths", |key| {
         in_text(key, |it| Vec::from_iter(it.split('/').filter(|part| !matches!(*part, "" | "."))).join("/"))
     }),

@@ -229,6 +229,17 @@ pub(super) fn settle_leftovers(case: Case<'_>, by: &By, history: &History) -> Re
         .map_or(Ok(()), |it| Err(it.advice))
 }
 
+/// Refuses a history that is invalid by the answers of its changes, if these fit a store with a collation.
+pub(super) fn settle_collations(
+    by: &By,
+    history: &History,
+    is_valid: impl Fn(&History) -> bool + Copy,
+) -> Result<(), String> {
+    let of_elements =
+        || by.model().starts_with("set").then(|| collations::of_elements(history, false, is_valid))?;
+    collations::fitting(history, is_valid).or_else(of_elements).map_or(Ok(()), |it| Err(it.advice))
+}
+
 /// Changes that answer `false`, an error or something else than the rest may have had no effect.
 fn strange_answers(
     history: &History,

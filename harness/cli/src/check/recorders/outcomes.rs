@@ -605,6 +605,7 @@ fn false_beside_counts_may_be_an_error() {
     for (f, input, [yes, no]) in [
         ("del", json!(null), [json!(1), json!(0)]),
         ("del", json!(null), [json!(5), json!(null)]),
+        ("exists", json!(null), [json!(1), json!(0)]),
         ("put-if-present", json!(6), [json!(1), json!(0)]),
         ("cas", json!([5, 6]), [json!(1), json!(0)]),
     ] {
@@ -657,4 +658,28 @@ fn null_beside_counts_may_be_an_error() {
         assert_eq!(of_calls(&calls, "--status null=ok"), Ok(super::Valid::No), "{calls}");
         assert_ne!(of_calls(&calls, "--status null=fail"), Ok(super::Valid::No), "{calls}");
     }
+}
+
+#[test]
+fn null_beside_old_values_and_false_may_be_an_error() {
+    let calls = json!([
+        ["put", "a", 5, null],
+        ["del", "a", null, null],
+        ["del", "a", null, 5],
+        ["del", "a", null, false]
+    ]);
+    assert!(of_calls(&calls, "").unwrap_err().contains("may be an error"));
+}
+
+#[test]
+fn ignoring_a_renamed_function_spares_no_other() {
+    let calls = json!([
+        ["put", "a", 5, null],
+        ["purge", "a", null, 17],
+        ["del", "b", null, false],
+        ["del", "a", null, true]
+    ]);
+    let flags = "--function purge=delete --ignore-answers purge";
+    assert!(of_calls(&calls, flags).unwrap_err().contains("one function with `del`"));
+    assert_eq!(of_calls(&calls, &format!("{flags} --ignore-answers del")), Ok(super::Valid::Yes));
 }

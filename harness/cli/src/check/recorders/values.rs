@@ -698,7 +698,9 @@ fn elements_may_be_compared_without_case() {
 
 #[test]
 fn keys_may_be_normalized() {
-    for [one, same, other] in [["caf\u{e9}", "cafe\u{301}", "cafe"], ["/a/b", "/a/b/", "/ab"]] {
+    for [one, same, other] in
+        [["caf\u{e9}", "cafe\u{301}", "cafe"], ["/a/b", "/a/b/", "/ab"], ["\u{c9}", "e", "e++"]]
+    {
         let round = |at: i64| {
             let calls = [("put", one, 2 * at), ("put", other, 2 * at + 1), ("get", same, 2 * at)];
             (3 * at..).zip(calls).map(|(at, (f, key, value))| json!({"f": f, "key": key, "value": value, "start": 2 * at, "end": 2 * at + 1}))
@@ -706,4 +708,15 @@ fn keys_may_be_normalized() {
         let history = lines((0..20).flat_map(round).collect());
         assert!(valid(&history, "--model register").unwrap_err().contains("are compared"), "{one}");
     }
+}
+
+#[test]
+fn only_answers_of_changes_may_show_a_collation() {
+    let call = |at: usize| {
+        let key = ["a", "A"][at % 2];
+        json!({"f": "add", "key": key, "input": 1, "output": at + 1, "start": 2 * at, "end": 2 * at + 1})
+    };
+    let history = lines((0..40).map(call).collect());
+    assert!(valid(&history, "--model counter --answers result").unwrap_err().contains("without case"));
+    assert_eq!(valid(&history, "--model counter --answers result --literal"), Ok(Valid::No));
 }

@@ -1,8 +1,8 @@
-//! `false` or null as the error of a delete or a conditional write, as PHP's `PDO::exec` answers it beside its counts of rows.
+//! `false` or null as the error of a delete, an `exists` or a conditional write, as PHP's `PDO::exec` answers it beside its counts of rows.
 
 use super::{Functions, TAKE, steps, unclear};
 use crate::import::ImportError;
-use crate::names::{is_conditional_put, is_update};
+use crate::names::{is_conditional_put, is_exists, is_update};
 use crate::notation::Notation;
 use crate::{History, Op, Outcome, Value};
 
@@ -52,9 +52,11 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
     let known = Functions::of(history);
     let (mut failed, mut unanswered, mut doubted) = (Vec::new(), Vec::new(), None);
     for (id, f) in history.functions().iter().enumerate() {
-        let is_delete = matches!(&*known.0[id], "delete" | TAKE);
+        let tells_of_rows = matches!(&*known.0[id], "delete" | "delete-range" | TAKE) || is_exists(f);
         let is_plain_cas = known.0[id] == "cas" || is_conditional_put(f);
-        if !(is_delete || is_plain_cas || is_update(f)) || !known.has_own_answers(history, &[&known.0[id]]) {
+        if !(tells_of_rows || is_plain_cas || is_update(f))
+            || !known.has_own_answers(history, &[&known.0[id]])
+        {
             continue;
         }
         let calls = history.ops_of(|its| usize::from(its) == id);
@@ -67,14 +69,18 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
             let is_spare = forms.can_spare(&answer);
             let status = notation.status_of(word);
             // Where it is the only way to say no, its status may be meant for another function.
-            let is_contested = (is_delete || is_plain_cas && !answer.is_nil())
+            let is_contested = (tells_of_rows || is_plain_cas && !answer.is_nil())
                 && (forms.has_true || forms.has_values)
                 && !notation.renames_outcomes();
             let is_doubtful = match status {
                 _ if !is_there => continue,
                 Some("fail" | "info") if is_spare => false,
                 Some("fail" | "info") if is_contested => true,
-                None if is_spare && (!answer.is_nil() || is_delete && !forms.has_others) => true,
+                None if is_spare
+                    && (!answer.is_nil() || tells_of_rows && (!forms.has_others || forms.has_false)) =>
+                {
+                    true
+                }
                 _ => continue,
             };
             let all = calls.clone().filter(|op| *op.output == answer).map(|op| op.index as usize);

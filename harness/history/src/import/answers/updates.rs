@@ -11,7 +11,7 @@ use crate::notation::Notation;
 use crate::reply::{UNMATCHED, was_found};
 use crate::{History, Op, Outcome, Value};
 
-const UNCLEAR: &str = "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok or =not-found; if it is \
+const UNCLEAR: &str = "this does not say whether it has written. Record true or false, or pass --status ANSWER=ok, =not-found or =fail; if it is \
      the version that was made, pass --ignore-answers with this function; if it is the previous value, record a `cas` from that value";
 
 /// Makes a transaction of each that may have succeeded, and a read of each refusal.

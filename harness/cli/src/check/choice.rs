@@ -183,14 +183,14 @@ impl Case<'_> {
             history = without_answers(&history, |op| is_ignored(op) && answers::is_change(op));
         }
         let verdict = answers::judge(self, &by, (&history, &origins), verdict)?;
-        if verdict.valid == Valid::No && !self.is_literal && history.run.is_none() {
+        if verdict.valid == Valid::No {
             let is_valid = |other: &History| {
                 let passed = self.run(&by, other).ok().filter(|it| it.valid == Valid::Yes);
                 passed.is_some_and(|it| {
                     answers::judge(self, &by, (other, &origins), it).is_ok_and(|it| it.valid == Valid::Yes)
                 })
             };
-            doubts::settle_collations(&by, &history, is_valid)?;
+            doubts::settle_answers(self, &by, (&history, &origins), is_valid)?;
         }
         Ok((by, verdict))
     }

@@ -229,15 +229,26 @@ pub(super) fn settle_leftovers(case: Case<'_>, by: &By, history: &History) -> Re
         .map_or(Ok(()), |it| Err(it.advice))
 }
 
-/// Refuses a history that is invalid by the answers of its changes, if these fit a store with a collation.
-pub(super) fn settle_collations(
+/// Refuses a history that is invalid by the answers of its changes, if some may be errors or if they fit a store with a collation.
+pub(super) fn settle_answers(
+    case: Case<'_>,
     by: &By,
-    history: &History,
+    (history, origins): (&History, &Origins),
     is_valid: impl Fn(&History) -> bool + Copy,
 ) -> Result<(), String> {
+    let of_swaps = || {
+        let swaps = strange::changes(history, origins, false).into_iter().filter(|op| origins.is_swap(op));
+        without_effect(history, &Vec::from_iter(swaps)).filter(|it| is_valid(&it.other))
+    };
     let of_elements =
         || by.model().starts_with("set").then(|| collations::of_elements(history, false, is_valid))?;
-    collations::fitting(history, is_valid).or_else(of_elements).map_or(Ok(()), |it| Err(it.advice))
+    if case.is_literal || history.run.is_some() {
+        return Ok(());
+    }
+    of_swaps()
+        .or_else(|| collations::fitting(history, is_valid))
+        .or_else(of_elements)
+        .map_or(Ok(()), |it| Err(it.advice))
 }
 
 /// Changes that answer `false`, an error or something else than the rest may have had no effect.

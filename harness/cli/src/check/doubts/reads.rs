@@ -315,7 +315,9 @@ pub(super) fn defaults(history: &History, origins: &Origins, initial: &Value) ->
     };
     Some(Doubt {
         other: if value == initial || !stands_for_null {
-            without(history, seen(history).filter(|it| it.1 == value).map(|it| it.0))
+            // Of the two answers for nothing, either may be the error.
+            let is_open = |read: &Value| read == value || read.is_nil() && value != initial;
+            without(history, seen(history).filter(|it| is_open(it.1)).map(|it| it.0))
         } else {
             rewritten(history, as_nil)
         },

@@ -43,14 +43,26 @@ pub(super) fn changes<'a>(history: &'a History, origins: &Origins, is_counter: b
     let of_function = |ops: Vec<Op<'a>>| match ops[0].f {
         // Reading has left only this open.
         "cas" => ops.into_iter().filter(|op| has_flags && op.output.is_nil()).collect(),
-        _ if ops.iter().all(|op| op.output == op.input || op.output.is_nil()) || origins.is_swap(&ops[0]) => {
-            Vec::new()
-        }
+        _ if ops.iter().all(|op| op.output == op.input || op.output.is_nil()) => Vec::new(),
+        _ if origins.is_swap(&ops[0]) => failed_swaps(history, ops),
         _ => strange(history, &ops, is_counter),
     };
     let mut all = Vec::from_iter(functions.into_values().flat_map(of_function));
     all.sort_by_key(|op| op.index);
     all
+}
+
+/// The swaps that answer a sign of an error, which nobody writes.
+fn failed_swaps<'a>(history: &History, mut swaps: Vec<Op<'a>>) -> Vec<Op<'a>> {
+    let arguments: BTreeSet<&Value> =
+        history.ops().map(|op| op.input.as_pair().map_or(op.input, |it| it.1)).collect();
+    let is_sign = |answer: &Value| match answer {
+        Value::Bool(false) | Value::Int(-1) => true,
+        Value::Str(text) => text.is_empty() || is_error(text),
+        _ => false,
+    };
+    swaps.retain(|op| is_sign(op.output) && !arguments.contains(op.output));
+    swaps
 }
 
 /// The changes that answer null or no rows, where others of their function answer their own argument or key, or a row.

@@ -683,3 +683,55 @@ fn ignoring_a_renamed_function_spares_no_other() {
     assert!(of_calls(&calls, flags).unwrap_err().contains("one function with `del`"));
     assert_eq!(of_calls(&calls, &format!("{flags} --ignore-answers del")), Ok(super::Valid::Yes));
 }
+
+#[test]
+fn null_beside_another_answer_for_nothing_may_be_an_error() {
+    let round = |at: i64| {
+        json!([
+            ["get", at, null, false],
+            ["put", at, at + 1, null],
+            ["get", at, null, null],
+            ["get", at, null, at + 1]
+        ])
+    };
+    let calls = Json::from_iter((0..10).flat_map(|at| round(at).as_array().unwrap().clone()));
+    assert!(of_calls(&calls, "").unwrap_err().contains("--absent"));
+    assert!(of_calls(&calls, "--absent false").unwrap_err().contains("may be an error"));
+    assert_eq!(of_calls(&calls, "--absent false --status null=fail"), Ok(super::Valid::Yes));
+    assert_eq!(of_calls(&calls, "--absent false --literal"), Ok(super::Valid::No));
+}
+
+#[test]
+fn a_swap_may_answer_an_error() {
+    for (error, last) in
+        [json!(false), json!("ERR busy")].into_iter().flat_map(|it| [(it.clone(), "get"), (it, "getset")])
+    {
+        let input = if last == "get" { Json::Null } else { json!(4) };
+        let calls = json!([
+            ["getset", "a", 1, null],
+            ["getset", "a", 2, 1],
+            ["getset", "a", 3, error],
+            [last, "a", input, 2]
+        ]);
+        assert!(of_calls(&calls, "").unwrap_err().contains("=fail"), "{calls}");
+    }
+}
+
+#[test]
+fn false_beside_the_counts_of_writes_may_be_an_error() {
+    let calls =
+        json!([["put", "a", 5, 1], ["put", "a", 6, 0], ["put", "a", 7, false], ["get", "a", null, 6]]);
+    assert!(of_calls(&calls, "--answers new").unwrap_err().contains("may be an error"));
+    assert_eq!(of_calls(&calls, "--answers new --status false=fail"), Ok(super::Valid::Yes));
+}
+
+#[test]
+fn ignoring_one_delete_spares_no_other() {
+    let calls = json!([
+        ["put", "a", 5, null],
+        ["delete", "a", null, 17],
+        ["del", "a", null, false],
+        ["del", "a", null, true]
+    ]);
+    assert_eq!(of_calls(&calls, "--ignore-answers delete --literal"), Ok(super::Valid::No));
+}

@@ -1,4 +1,4 @@
-//! `false` or null as the error of a delete, an `exists` or a conditional write, as PHP's `PDO::exec` answers it beside its counts of rows.
+//! `false` or null as the error of a function that says no in another way, as PHP's `PDO::exec` answers it beside its counts of rows.
 
 use super::{Functions, TAKE, steps, unclear};
 use crate::import::ImportError;
@@ -36,6 +36,10 @@ impl Forms {
         forms
     }
 
+    fn are_counts(self) -> bool {
+        self.has_zero && !self.has_others && !self.has_true
+    }
+
     /// Whether the function says yes and no without this answer.
     fn can_spare(self, answer: &Value) -> bool {
         if answer.is_nil() {
@@ -46,17 +50,75 @@ impl Forms {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// A delete or an `exists`.
+    OfRows,
+    Cas,
+    Update,
+    /// A read or a dequeue.
+    Read,
+    /// A change that has its effect whatever it answers.
+    Blind,
+}
+
+impl Kind {
+    fn of(f: &str, usual: &str, notation: &Notation) -> Option<Self> {
+        Some(match usual {
+            "delete" | "delete-range" | TAKE => Kind::OfRows,
+            _ if is_exists(f) => Kind::OfRows,
+            _ if is_update(f) => Kind::Update,
+            _ if usual == "cas" || is_conditional_put(f) => Kind::Cas,
+            "read" | "dequeue" if notation.has_statuses() || names_absence(notation) => Kind::Read,
+            "write" | "insert" | "add" => Kind::Blind,
+            _ => return None,
+        })
+    }
+
+    /// Whether an answer only may be an error, or else is one by its status. `None` if it is none.
+    fn is_doubtful(self, forms: Forms, (word, answer): (&str, &Value), notation: &Notation) -> Option<bool> {
+        let is_spare = match self {
+            Kind::Read => answer.is_nil() && names_absence(notation),
+            Kind::Blind => !answer.is_nil() && forms.are_counts(),
+            _ => forms.can_spare(answer),
+        };
+        // Where it is the only way to say no, its status may be meant for another function.
+        let is_contested = match self {
+            Kind::OfRows => true,
+            Kind::Cas => !answer.is_nil(),
+            Kind::Read => notation.absent.as_ref().is_none_or(|it| it.is_nil() || it != answer),
+            Kind::Update | Kind::Blind => false,
+        };
+        let is_odd = match self {
+            _ if !answer.is_nil() => true,
+            Kind::OfRows => !forms.has_others || forms.has_false,
+            kind => kind == Kind::Read,
+        };
+        match notation.status_of(word) {
+            Some("fail" | "info") if is_spare => (self != Kind::Blind).then_some(false),
+            Some("fail" | "info") => {
+                (is_contested && (forms.has_true || forms.has_values) && !notation.renames_outcomes())
+                    .then_some(true)
+            }
+            Some(_) => None,
+            None => (is_spare && is_odd).then_some(true),
+        }
+    }
+}
+
+/// Whether the user has said that another answer than null stands for nothing. A number may only be the sum of a missing counter.
+fn names_absence(notation: &Notation) -> bool {
+    notation.absent.as_ref().is_some_and(|it| !it.is_nil() && it.as_int().is_none())
+}
+
 /// Gives these answers the status that the user has named for them, or notes that they may be errors.
 pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
     refuse_in_steps(history, notation)?;
     let known = Functions::of(history);
     let (mut failed, mut unanswered, mut doubted) = (Vec::new(), Vec::new(), None);
     for (id, f) in history.functions().iter().enumerate() {
-        let tells_of_rows = matches!(&*known.0[id], "delete" | "delete-range" | TAKE) || is_exists(f);
-        let is_plain_cas = known.0[id] == "cas" || is_conditional_put(f);
-        if !(tells_of_rows || is_plain_cas || is_update(f))
-            || !known.has_own_answers(history, &[&known.0[id]])
-        {
+        let Some(kind) = Kind::of(f, &known.0[id], notation) else { continue };
+        if !known.has_own_answers(history, &[&known.0[id]]) {
             continue;
         }
         let calls = history.ops_of(|its| usize::from(its) == id);
@@ -66,28 +128,15 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         for (word, answer, is_there) in
             [("false", Value::Bool(false), forms.has_false), ("null", Value::Nil, forms.has_null)]
         {
-            let is_spare = forms.can_spare(&answer);
-            let status = notation.status_of(word);
-            // Where it is the only way to say no, its status may be meant for another function.
-            let is_contested = (tells_of_rows || is_plain_cas && !answer.is_nil())
-                && (forms.has_true || forms.has_values)
-                && !notation.renames_outcomes();
-            let is_doubtful = match status {
-                _ if !is_there => continue,
-                Some("fail" | "info") if is_spare => false,
-                Some("fail" | "info") if is_contested => true,
-                None if is_spare
-                    && (!answer.is_nil() || tells_of_rows && (!forms.has_others || forms.has_false)) =>
-                {
-                    true
-                }
-                _ => continue,
+            let Some(is_doubtful) = kind.is_doubtful(forms, (word, &answer), notation).filter(|_| is_there)
+            else {
+                continue;
             };
             let all = calls.clone().filter(|op| *op.output == answer).map(|op| op.index as usize);
             if is_doubtful {
                 doubted.get_or_insert_with(|| (f.to_string(), word));
                 unanswered.extend(all.take_while(|_| notation.doubts_refusals));
-            } else if status == Some("fail") {
+            } else if notation.status_of(word) == Some("fail") {
                 failed.extend(all.map(|index| (index, word)));
             } else {
                 unanswered.extend(all);
@@ -110,8 +159,14 @@ fn refuse_in_steps(history: &History, notation: &Notation) -> Result<(), ImportE
     }
     let Some(txn) = history.function("txn") else { return Ok(()) };
     let all = || history.ops_of(|f| f == txn).filter(|op| op.outcome == Outcome::Ok);
+    let reads_null = |op: &Op<'_>| steps(op.output).any(|it| matches!(it, ("r" | "read", [_, Value::Nil])));
+    let is_error = names_absence(notation) && matches!(notation.status_of("null"), Some("fail" | "info"));
+    if let Some(op) = all().take_while(|_| is_error).find(reads_null) {
+        let why = "a read answers null, which is an error. Record the transaction as `fail` or `info`, or leave the step out";
+        return Err(unclear(&op, why));
+    }
     let forms = Forms::of(all().flat_map(|op| answers(&op)));
-    let are_counts = forms.has_zero && !forms.has_others && !forms.has_true;
+    let are_counts = forms.are_counts();
     for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)] {
         let may_be_error = match notation.status_of(word) {
             Some("fail" | "info") => are_counts || forms.can_spare(&answer),

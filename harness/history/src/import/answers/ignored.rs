@@ -8,11 +8,27 @@ use crate::names::{is_take, is_update, meant};
 use crate::notation::Notation;
 use crate::{History, Op, Outcome, Value, plain_name};
 
-/// Whether the answers of a delete, a delete of a range or an update are ignored. The name in a model stands for all spellings of a delete.
+/// The name that a delete or a delete of a range has in a model.
+fn as_delete(f: &str) -> Option<&'static str> {
+    meant(f).filter(|it| it.starts_with("delete") && !is_take(f))
+}
+
+/// Whether the answers of a delete, a delete of a range or an update are ignored.
 pub(super) fn is_ignored(f: &str, notation: &Notation) -> bool {
-    let usual = meant(f).filter(|it| it.starts_with("delete") && !is_take(f));
-    (usual.is_some() || is_update(f))
-        && notation.unanswering.iter().any(|it| Some(&**it) == usual || plain_name(it) == plain_name(f))
+    (as_delete(f).is_some() || is_update(f))
+        && notation.unanswering.iter().any(|it| plain_name(it) == plain_name(f))
+}
+
+/// The name in a model stands for all spellings of a delete, unless a function of the history has that very name.
+pub(super) fn with_spellings(history: &History, mut notation: Notation) -> Notation {
+    let all = history.functions();
+    let stands_for = |f: &str| {
+        let usual = as_delete(f).filter(|usual| all.iter().all(|it| plain_name(it) != *usual));
+        notation.unanswering.iter().any(|it| Some(&**it) == usual)
+    };
+    let spellings = Vec::from_iter(all.iter().filter(|f| stands_for(f)).map(|f| f.to_string()));
+    notation.unanswering.extend(spellings);
+    notation
 }
 
 /// Makes the operations unanswered whose answer repeats or is the least or the greatest, and all if there are several forms. A step may

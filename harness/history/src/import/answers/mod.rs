@@ -42,7 +42,7 @@ pub(super) fn settle(
     may_have_empty_text: bool,
     may_have_maps: bool,
 ) -> Result<Vec<String>, ImportError> {
-    let notation = &with_keys_of(history, notation);
+    let notation = &ignored::with_spellings(history, with_keys_of(history, notation));
     if may_have_maps {
         cas::of_mismatches(history, &Functions::of(history));
         deletes::of_bare_successes(history);

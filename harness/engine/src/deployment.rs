@@ -684,6 +684,11 @@ impl Deployment {
         self.traffic_before_harm.get().is_some()
     }
 
+    /// Whether a node has to serve: it belongs to the cluster, and its data was not damaged.
+    pub(crate) fn must_serve(&self, node: usize) -> bool {
+        !self.roll.is_out(node) && !self.excuses.is_spoilt(node)
+    }
+
     /// Marks a fault as active, or as ended if `description` is `None`.
     pub fn set_active(&self, id: u32, description: Option<String>) {
         if description.is_some() {

@@ -740,8 +740,8 @@ impl<'a> ActiveRun<'a> {
         generator: Box<dyn Generator>,
         workers: Vec<Worker>,
     ) -> Result<Vec<Worker>, Error> {
-        let Deployment { roll, excuses, recorder, .. } = &*self.deployment;
-        let node = |node| (self.deployment.name(node), roll.is_out(node) || excuses.is_spoilt(node));
+        let Deployment { excuses, recorder, .. } = &*self.deployment;
+        let node = |node| (self.deployment.name(node), !self.deployment.must_serve(node));
         let nodes = (0..self.client_nodes()).map(node).collect();
         // Longer runs have more keys to read.
         let silence = self.spec.recovery_limit.max(FINAL_LIMIT_MIN);

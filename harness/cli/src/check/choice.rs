@@ -150,15 +150,7 @@ impl Case<'_> {
             return Err(why);
         }
         if !doubts::settle(self, &by, (&history, &origins), &verdict)? {
-            let found = if verdict.valid == Valid::No {
-                "; --literal reports the violation that was found"
-            } else {
-                ""
-            };
-            let why = format!(
-                "the time limit was reached before other readings of the history were ruled out{found}"
-            );
-            return Ok((by, Verdict::unknown(&verdict.check, why)));
+            return Ok((by, doubts::unsettled(&verdict)));
         }
         if verdict.valid == Valid::No && history.run.is_none() && !self.budget.is_stopped() {
             let is_valid = |other: &History| self.run(&by, other).is_ok_and(|it| it.valid == Valid::Yes);
@@ -190,7 +182,9 @@ impl Case<'_> {
                     answers::judge(self, &by, (other, &origins), it).is_ok_and(|it| it.valid == Valid::Yes)
                 })
             };
-            doubts::settle_answers(self, &by, (&history, &origins), is_valid)?;
+            if !doubts::settle_answers(self, &by, (&history, &origins), is_valid)? {
+                return Ok((by, doubts::unsettled(&verdict)));
+            }
         }
         Ok((by, verdict))
     }

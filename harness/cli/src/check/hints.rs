@@ -187,11 +187,11 @@ pub(super) fn weak_default(by: &By) -> Option<String> {
 pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
     let is_of_registers = matches!(by, By::Linear(_)) && by.functions().starts_with(REGISTER);
     // An update of an existing row has become a transaction that deletes it first.
-    let is_update =
+    let deletes_first =
         |op: &Op<'_>| op.f == "txn" && super::doubts::steps(op).first().is_some_and(|it| it.0 == "delete");
     if is_of_registers
         && history.function("txn").is_some()
-        && let Some(update) = history.ops().find(is_update)
+        && let Some(update) = history.ops().find(deletes_first)
     {
         return Some(format!(
             "operation #{} updates or deletes an existing row, which a register cannot judge; pass --model ordered-map",

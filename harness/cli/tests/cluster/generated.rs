@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 80] = [
+const NIGHTLY: [(&str, &str, &str); 81] = [
     (
         "silent_templates_that_miss_the_server",
         "180324",
@@ -78,6 +78,11 @@ const NIGHTLY: [(&str, &str, &str); 80] = [
         "failed_writes_beside_reads",
         "1-4",
         "twist=read-only-beside-reads trial=hunt members=none apps=0 shrinks=no",
+    ),
+    (
+        "hangs_beside_damaged_data",
+        "1-3",
+        "twist=rare-writes-hang trial=campaign fault=bit-flip provider=simulated package=python members=none",
     ),
     ("rare_hangs", "1-6", "twist=rare-writes-hang package=python members=none apps=0"),
     (

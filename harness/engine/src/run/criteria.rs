@@ -38,8 +38,8 @@ pub(crate) struct Attempt {
     pub quiet_since: Option<Instant>,
     /// Whether it may just have met a connection that a fault had closed.
     pub may_be_stale: bool,
-    /// Whether its node belongs to the cluster.
-    pub is_member: bool,
+    /// Whether its node belongs to the cluster, and has sound data.
+    pub must_serve: bool,
     /// A client program's connection is dropped unless it has got a definite answer.
     pub keeps_connection: bool,
 }
@@ -92,7 +92,7 @@ impl RecoveryCriteria {
 
     /// Takes note of an operation.
     pub fn observe(&self, op: &Operation, completion: &Completion, attempt: Attempt) {
-        let Attempt { node, is_calm, is_member, keeps_connection, .. } = attempt;
+        let Attempt { node, is_calm, must_serve, keeps_connection, .. } = attempt;
         let is_ok = matches!(completion.outcome, Outcome::Ok(_));
         let meta = completion.meta.as_deref();
         let was_sent = meta.is_none_or(|meta| meta.row.as_deref() != Some(crate::scheduler::NO_CONNECTION));
@@ -104,7 +104,7 @@ impl RecoveryCriteria {
         let state = &mut *self.state();
         let has_timed_out = meta.is_some_and(|meta| meta.row.as_deref() == Some("op-timeout"));
         let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
-        if was_sent && is_member {
+        if was_sent && must_serve {
             let is_own_outage = op.on == OWN && op.read_only && is_declined && !keeps_connection;
             let is_silent =
                 (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !may_be_refused;
@@ -176,14 +176,14 @@ impl RecoveryCriteria {
     }
 
     /// Decides what is due after the main phase: after faults everything, and otherwise what failed last. Clients connect
-    /// to `nodes` nodes, of which those that `is_member` rejects owe nothing.
-    pub fn settle(&self, was_harmed: bool, nodes: usize, is_member: impl Fn(usize) -> bool) {
+    /// to `nodes` nodes, of which those that `must_serve` rejects owe nothing.
+    pub fn settle(&self, was_harmed: bool, nodes: usize, must_serve: impl Fn(usize) -> bool) {
         let State { known, open, serving, .. } = &mut *self.state();
         if was_harmed {
             open.extend(known.iter().map(|criterion| (criterion.clone(), Misses::default())));
         }
         open.retain(|criterion, _| match criterion {
-            Criterion::Node(node) => serving.len() == nodes && is_member(*node),
+            Criterion::Node(node) => serving.len() == nodes && must_serve(*node),
             _ => true,
         });
     }
@@ -236,7 +236,7 @@ mod tests {
                 began_calmly: is_calm,
                 quiet_since: None,
                 may_be_stale: false,
-                is_member: true,
+                must_serve: true,
                 keeps_connection: word[2] == b'-',
             };
             criteria.observe(&op, &completion, attempt);

@@ -8,7 +8,7 @@ use squall_facts::notes::{Recovered, UNSTEADY, Unready};
 use super::{ActiveRun, FINAL_LIMIT_MIN};
 use crate::Error;
 use crate::deployment::ready;
-use crate::described::{self, OWN, Restart, needs_no_client};
+use crate::described::{self, Group, OWN, Restart, needs_no_client};
 use crate::run::criteria::{Criterion, Misses};
 use crate::run::silences::{Silences, Unsteady};
 use crate::scheduler::Load;
@@ -26,6 +26,8 @@ const ROUND_TIME: Duration = Duration::from_secs(8);
 const NEVER_SERVED: &str = "never-served";
 /// The same if the client may only have to connect again.
 const OLD_CONNECTIONS: &str = "old-connections";
+/// The same if the system may be refusing to work with the damaged data of a minority.
+const BESIDE_DAMAGE: &str = "beside-damage";
 const COMMAND_LIMIT: Duration = Duration::from_secs(10);
 const SLOW_PROBE: &str = "the probes pass only with more time than they may take; if they are slow by themselves, and not the \
     system, raise their `limit`";
@@ -53,12 +55,12 @@ impl ActiveRun<'_> {
     pub(super) async fn recover(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
         let deployment = &self.deployment;
         let criteria = &deployment.criteria;
-        criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| !deployment.roll.is_out(node));
-        // A system may refuse to work with corrupted data.
-        let is_spoilt = (0..deployment.nodes.len()).any(|node| deployment.excuses.is_spoilt(node));
+        criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| deployment.must_serve(node));
+        let spoilt = (0..deployment.nodes.len()).find(|&node| deployment.excuses.is_spoilt(node));
+        let (is_spoilt, may_refuse) = (spoilt.is_some(), self.has_spoilt_majority());
         let (mut served, mut missed) = (None, Vec::new());
         let mut traffic = None;
-        if !is_spoilt && criteria.await_open().is_some() {
+        if !may_refuse && criteria.await_open().is_some() {
             if self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
@@ -70,7 +72,7 @@ impl ActiveRun<'_> {
         // What has never worked may only have had no calm moment. Giving it one costs little in virtual time.
         let is_virtual = deployment.nodes.iter().any(|node| node.has_virtual_time());
         let mut never = Vec::new();
-        if is_virtual && !is_spoilt && missed.is_empty() && load.only.is_none() && criteria.open_unmet() {
+        if is_virtual && !may_refuse && missed.is_empty() && load.only.is_none() && criteria.open_unmet() {
             if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
@@ -96,6 +98,15 @@ impl ActiveRun<'_> {
             |misses: &Misses| self.spec.workload.name() == OWN && misses.refused > 0 || misses.may_be_chance;
         Ok(if !missed.is_empty() && (deployment.stop.is_stopped() || self.room.is_short()) {
             Recovery::Failed
+        } else if let Some(node) = spoilt.filter(|_| !missed.is_empty()) {
+            // The others may depend on that node, as the replicas of a primary do.
+            self.note_each(BESIDE_DAMAGE, &missed, |what, misses| {
+                format!(
+                    "no {what} succeeds any more ({}); that is a stall, unless it needs the damaged data of {}",
+                    attempts(misses, seconds),
+                    deployment.name(node)
+                )
+            })
         } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
             if !self.serves_new_connections(load).await? {
                 if traffic.and_then(|it| it.sent()) == Some(0) {
@@ -152,6 +163,14 @@ impl ActiveRun<'_> {
             self.tell(decided(true, seconds).note(None, "every node serves requests again"));
             self.phase("recovered");
             Recovery::Complete(seconds)
+        })
+    }
+
+    /// Whether half of a role or more has damaged data, so that even a correct system may refuse all work.
+    fn has_spoilt_majority(&self) -> bool {
+        let (all, excuses) = (self.deployment.nodes.len(), &self.deployment.excuses);
+        Group::all(&*self.spec.target).iter().map(|group| group.nodes(all)).any(|nodes| {
+            nodes.clone().filter(|&node| excuses.is_spoilt(node)).count() > nodes.len().saturating_sub(1) / 2
         })
     }
 

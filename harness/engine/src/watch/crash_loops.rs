@@ -55,7 +55,7 @@ impl CrashLoops {
         let calm_from = self.failures().values().map(|failure| failure.at + failure.period).max();
         let Some(end) = calm_from.or(always.then_some(begun)) else { return Vec::new() };
         // A node may refuse to run with corrupted data, or after its removal.
-        let counts = |node: &usize| !deployment.excuses.is_spoilt(*node) && !deployment.roll.is_out(*node);
+        let counts = |node: &usize| deployment.must_serve(*node);
         let mut failing = Vec::new();
         while failing.is_empty()
             && Instant::now() < end.max(begun + STAY_UP.0)

@@ -17,6 +17,9 @@ pub(super) fn refuse(
     origins: &Origins,
     unjudged: impl Fn(&Op<'_>) -> bool,
 ) -> Result<(), String> {
+    if history.ops().all(|op| op.output.is_nil() || op.output == op.input || !unjudged(&op)) {
+        return Ok(());
+    }
     let mut functions: BTreeMap<u16, Vec<Op<'_>>> = BTreeMap::new();
     let answering = history
         .ops()

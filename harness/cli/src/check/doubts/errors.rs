@@ -279,6 +279,8 @@ pub(super) fn rejected_changes(history: &History) -> Option<Doubt> {
 pub(super) fn rejecting_answers(history: &History) -> Option<Doubt> {
     let changes = Vec::from_iter(CHANGES.into_iter().filter(|f| *f != "cas"));
     has_own_answers(history, &changes).then_some(())?;
+    // The set of all arguments costs more than the check of a long history.
+    history.ops().any(|op| op.output.as_str().is_some() && changes.contains(&op.f)).then_some(())?;
     let written = HashSet::<&Value>::from_iter(history.ops().map(|op| op.input));
     let consenting = HashSet::<u16>::from_iter(
         history.ops().filter(|op| op.output != op.input && is_done(op.output)).map(|op| op.f_id),

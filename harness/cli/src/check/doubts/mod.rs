@@ -229,13 +229,14 @@ pub(super) fn settle_leftovers(case: Case<'_>, by: &By, history: &History) -> Re
         .map_or(Ok(()), |it| Err(it.advice))
 }
 
-/// Refuses a history that is invalid by the answers of its changes, if some may be errors or if they fit a store with a collation.
+/// Refuses a history that is invalid by the answers of its changes, if some may be errors or if they fit a store with a collation. Like
+/// [`settle`], it says whether all doubts were tried in time.
 pub(super) fn settle_answers(
     case: Case<'_>,
     by: &By,
     (history, origins): (&History, &Origins),
     is_valid: impl Fn(&History) -> bool + Copy,
-) -> Result<(), String> {
+) -> Result<bool, String> {
     let of_swaps = || {
         let swaps = strange::changes(history, origins, false).into_iter().filter(|op| origins.is_swap(op));
         without_effect(history, &Vec::from_iter(swaps)).filter(|it| is_valid(&it.other))
@@ -243,12 +244,21 @@ pub(super) fn settle_answers(
     let of_elements =
         || by.model().starts_with("set").then(|| collations::of_elements(history, false, is_valid))?;
     if case.is_literal || history.run.is_some() {
-        return Ok(());
+        return Ok(true);
     }
     of_swaps()
         .or_else(|| collations::fitting(history, is_valid))
         .or_else(of_elements)
-        .map_or(Ok(()), |it| Err(it.advice))
+        .map_or(Ok(!case.budget.is_stopped()), |it| Err(it.advice))
+}
+
+/// What becomes of a verdict whose doubts were not all tried in time.
+pub(super) fn unsettled(verdict: &Verdict) -> Verdict {
+    let found =
+        if verdict.valid == Valid::No { "; --literal reports the violation that was found" } else { "" };
+    let why =
+        format!("the time limit was reached before other readings of the history were ruled out{found}");
+    Verdict::unknown(&verdict.check, why)
 }
 
 /// Changes that answer `false`, an error or something else than the rest may have had no effect.

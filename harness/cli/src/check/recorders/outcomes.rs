@@ -735,3 +735,31 @@ fn ignoring_one_delete_spares_no_other() {
     ]);
     assert_eq!(of_calls(&calls, "--ignore-answers delete --literal"), Ok(super::Valid::No));
 }
+
+#[test]
+fn a_flag_that_says_no_row_is_no_null() {
+    let calls = json!([
+        ["get", "a", null, "-"],
+        ["put", "a", 5, null],
+        ["get", "a", null, 5],
+        ["get", "a", null, {"found": false}]
+    ]);
+    let verdict = of_calls(&calls, r#"--absent "-" --status null=fail"#);
+    assert!(verdict.unwrap_err().contains("record those calls"));
+}
+
+#[test]
+fn an_old_value_of_zero_is_no_refusal() {
+    for (no_row, flags) in [(json!(null), "--status null=fail"), (json!(false), "--status false=fail")] {
+        let calls = json!([
+            ["put", "a", 0, null],
+            ["del", "a", null, 0],
+            ["put", "a", 7, null],
+            ["del", "a", null, 7],
+            ["put", "a", 8, null],
+            ["del", "a", null, no_row],
+            ["get", "a", null, 8]
+        ]);
+        assert_ne!(of_calls(&calls, flags), Ok(super::Valid::Yes), "{flags}");
+    }
+}

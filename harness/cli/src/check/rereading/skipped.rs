@@ -16,7 +16,7 @@ use crate::check::doubts::{SYSTEMATIC, is_error, is_loss, is_of_jepsen};
 const CIRCUMSTANCES: &str = "node nodes host hostname server endpoint address addr port leader term attempt attempts retries revision version \
                              final final? row partial rebalanced";
 /// A part with more values than these is no status.
-const STATUSES_MAX: usize = 4;
+const CLASSES_MAX: usize = 4;
 
 /// One scalar part of a field, as a text, for the operations that have it.
 type Column = BTreeMap<usize, String>;
@@ -163,7 +163,7 @@ fn as_outcomes(history: &History, path: &str, column: &Column) -> Vec<History> {
             .map(|it| *it.0),
     );
     all.extend((!lost.is_empty()).then(|| unanswered(history, &lost)));
-    let statuses = classes.values().filter(|some| classes.len() <= STATUSES_MAX && stand_out(some));
+    let statuses = classes.values().filter(|some| classes.len() <= CLASSES_MAX && stand_out(some));
     all.extend(statuses.map(|some| failed(history, some)));
     all
 }

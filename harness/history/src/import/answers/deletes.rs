@@ -5,7 +5,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
+use super::{Functions, delete_steps, held, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
 use crate::names::{is_update, meant};
 use crate::notation::{FOUND, NOT_FOUND, Notation};
@@ -309,10 +309,7 @@ fn answers<'a>(op: &Op<'a>, known: &Functions) -> Vec<(&'a Value, &'a Value)> {
             Vec::from_iter((op.output != op.input).then_some((op.input, op.output)))
         }
         "delete" => vec![(op.key, op.output)],
-        "txn" => steps(op.output)
-            .filter(|(name, _)| *name == "delete")
-            .filter_map(|(_, rest)| rest.first().zip(rest.get(1)))
-            .collect(),
+        "txn" => delete_steps(op.output).collect(),
         _ => Vec::new(),
     }
 }

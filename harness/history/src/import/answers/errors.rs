@@ -1,6 +1,6 @@
 //! `false` or null as the error of a function that says no in another way, as PHP's `PDO::exec` answers it beside its counts of rows.
 
-use super::{Functions, TAKE, steps, unclear};
+use super::{Functions, TAKE, delete_steps, steps, unclear};
 use crate::import::ImportError;
 use crate::names::{is_conditional_put, is_exists, is_update};
 use crate::notation::Notation;
@@ -17,6 +17,10 @@ struct Forms {
     has_values: bool,
     /// Those of them that are not the count 1.
     has_others: bool,
+    /// The function changes many rows, so any number is a count.
+    is_of_ranges: bool,
+    /// Some nulls stand for a flag or an error that has said "no row".
+    has_told_misses: bool,
 }
 
 impl Forms {
@@ -42,10 +46,12 @@ impl Forms {
 
     /// Whether the function says yes and no without this answer.
     fn can_spare(self, answer: &Value) -> bool {
+        // Among old values, 0 is one more.
+        let zero_is_no = self.has_zero && (!self.has_others || self.is_of_ranges);
         if answer.is_nil() {
-            (self.has_true || self.has_values) && (self.has_false || self.has_zero)
+            (self.has_true || self.has_values) && (self.has_false || zero_is_no)
         } else {
-            !self.has_true && self.has_values && (self.has_zero || self.has_null)
+            !self.has_true && self.has_values && (zero_is_no || self.has_null)
         }
     }
 }
@@ -78,7 +84,7 @@ impl Kind {
     /// Whether an answer only may be an error, or else is one by its status. `None` if it is none.
     fn is_doubtful(self, forms: Forms, (word, answer): (&str, &Value), notation: &Notation) -> Option<bool> {
         let is_spare = match self {
-            Kind::Read => answer.is_nil() && names_absence(notation),
+            Kind::Read => answer.is_nil() && names_absence(notation) && !forms.has_told_misses,
             Kind::Blind => !answer.is_nil() && forms.are_counts(),
             _ => forms.can_spare(answer),
         };
@@ -124,7 +130,11 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         let calls = history.ops_of(|its| usize::from(its) == id);
         let calls =
             calls.filter(|op| op.outcome == Outcome::Ok && (op.output.is_nil() || op.output != op.input));
-        let forms = Forms::of(calls.clone().map(|op| op.output));
+        let forms = Forms {
+            is_of_ranges: known.0[id] == "delete-range",
+            has_told_misses: history.told.read_finds_none,
+            ..Forms::of(calls.clone().map(|op| op.output))
+        };
         for (word, answer, is_there) in
             [("false", Value::Bool(false), forms.has_false), ("null", Value::Nil, forms.has_null)]
         {
@@ -154,9 +164,6 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
 
 /// An error of one step leaves open what became of the others, so no status can settle it.
 fn refuse_in_steps(history: &History, notation: &Notation) -> Result<(), ImportError> {
-    fn answers<'a>(op: &Op<'a>) -> impl Iterator<Item = &'a Value> + use<'a> {
-        steps(op.output).filter(|(name, _)| *name == "delete").filter_map(|(_, rest)| rest.get(1))
-    }
     let Some(txn) = history.function("txn") else { return Ok(()) };
     let all = || history.ops_of(|f| f == txn).filter(|op| op.outcome == Outcome::Ok);
     let reads_null = |op: &Op<'_>| steps(op.output).any(|it| matches!(it, ("r" | "read", [_, Value::Nil])));
@@ -165,14 +172,16 @@ fn refuse_in_steps(history: &History, notation: &Notation) -> Result<(), ImportE
         let why = "a read answers null, which is an error. Record the transaction as `fail` or `info`, or leave the step out";
         return Err(unclear(&op, why));
     }
-    let forms = Forms::of(all().flat_map(|op| answers(&op)));
+    let forms = Forms::of(all().flat_map(|op| delete_steps(op.output).map(|it| it.1)));
     let are_counts = forms.are_counts();
     for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)] {
         let may_be_error = match notation.status_of(word) {
             Some("fail" | "info") => are_counts || forms.can_spare(&answer),
             status => status.is_none() && are_counts,
         };
-        if let Some(op) = all().take_while(|_| may_be_error).find(|op| answers(op).any(|it| *it == answer)) {
+        if let Some(op) =
+            all().take_while(|_| may_be_error).find(|op| delete_steps(op.output).any(|it| *it.1 == answer))
+        {
             let why = format!(
                 "other deletes say yes and no in other ways, so {word} may be an error. If so, record the transaction as `fail` or `info`; \
                  if not, pass --status {word}=ok or =not-found"

@@ -163,6 +163,11 @@ fn steps(value: &Value) -> impl Iterator<Item = (&str, &[Value])> {
     })
 }
 
+/// The key and the answer of each delete, if this is a transaction.
+fn delete_steps(value: &Value) -> impl Iterator<Item = (&Value, &Value)> {
+    steps(value).filter(|(name, _)| *name == "delete").filter_map(|(_, rest)| rest.first().zip(rest.get(1)))
+}
+
 /// A transaction in which `new` has replaced some steps. `None` if it has replaced none.
 fn with_steps(
     value: &Value,

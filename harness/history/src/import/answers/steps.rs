@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{Functions, held, steps, with_steps};
+use super::{Functions, delete_steps, held, steps, with_steps};
 use crate::import::ImportError;
 use crate::notation::Notation;
 use crate::reply::{is_unset, removed};
@@ -17,10 +17,7 @@ pub(super) fn settle(
     if notation.gives("fail") || notation.gives("info") {
         settle_failures(history, notation)?;
     }
-    let answers = || {
-        let all = history.ops_of(|f| f == txn).flat_map(|op| steps(op.output));
-        all.filter(|(name, _)| *name == "delete").filter_map(|(_, rest)| rest.get(1))
-    };
+    let answers = || history.ops_of(|f| f == txn).flat_map(|op| delete_steps(op.output)).map(|it| it.1);
     let is_found = |it: &Value| matches!(it.as_map(), Some([(_, Value::Bool(true)), _]));
     let has_found = may_have_maps && answers().any(is_found);
     let is_set =

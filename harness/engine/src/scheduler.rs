@@ -510,6 +510,7 @@ impl Task {
                 began_calmly,
                 quiet_since: quiet_since.filter(|_| deployment.quiet_since() == quiet_since),
                 may_be_stale: had_connection && begun.elapsed() < RESET_WITHIN,
+                took: begun.elapsed(),
                 must_serve: deployment.must_serve(worker.at),
                 keeps_connection: worker.client.is_some(),
             };

@@ -5,13 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::odds::{Odds, names_a_refusal};
 use super::silences::Silences;
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
+
+/// An attempt that takes so long has waited for something, and was not turned away.
+const HANGING: Duration = Duration::from_secs(1);
 
 /// Something that a working cluster does, the most general first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,7 +25,7 @@ pub(crate) enum Criterion {
     Write,
     /// An operation that the client program defines succeeds, or has only its usual refusals for a long time.
     Answer(Arc<str>),
-    /// A node answers. This is asked only if all did before the first fault, because otherwise they take turns.
+    /// A node serves, or has only the usual refusals. This is asked unless the nodes took turns before the first fault.
     Node(usize),
 }
 
@@ -38,6 +41,7 @@ pub(crate) struct Attempt {
     pub quiet_since: Option<Instant>,
     /// Whether it may just have met a connection that a fault had closed.
     pub may_be_stale: bool,
+    pub took: Duration,
     /// Whether its node belongs to the cluster, and has sound data.
     pub must_serve: bool,
     /// A client program's connection is dropped unless it has got a definite answer.
@@ -53,6 +57,8 @@ pub(crate) struct Misses {
     /// How many have failed without a timeout. Unlike `refused`, this includes all reads.
     declined: u32,
     pub timeouts: u32,
+    /// How many have hung, whoever's timeout has ended them.
+    pub hung: u32,
     /// Whether a function that works may fail this often in a row, as a rare compare-and-set or lookup does.
     pub may_be_chance: bool,
     /// Of the last one that was no usual refusal, if there is any: its error, and whether it was a refusal.
@@ -76,6 +82,8 @@ struct State {
     tried: BTreeSet<Criterion>,
     /// The nodes on which an operation succeeded before the first fault.
     serving: BTreeSet<usize>,
+    /// Those to which one was addressed.
+    asked: BTreeSet<usize>,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
     silences: Silences,
@@ -104,7 +112,7 @@ impl RecoveryCriteria {
         let state = &mut *self.state();
         let has_timed_out = meta.is_some_and(|meta| meta.row.as_deref() == Some("op-timeout"));
         let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
-        if was_sent && must_serve {
+        if was_sent && (must_serve || is_ok) {
             let is_own_outage = op.on == OWN && op.read_only && is_declined && !keeps_connection;
             let is_silent =
                 (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !may_be_refused;
@@ -126,12 +134,14 @@ impl RecoveryCriteria {
             _ => (!op.read_only).then_some((Criterion::Write, is_ok)),
         };
         state.serving.extend((is_ok && is_calm).then_some(node));
-        let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_refused)];
+        state.asked.extend(is_calm.then_some(node));
+        let is_as_usual = is_refused && state.odds.get(&op.f).is_some_and(|it| it.is_usual(error));
+        let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_as_usual)];
         for (criterion, is_met) in general.into_iter().chain(of_operation) {
             state.tried.extend((!is_met).then(|| criterion.clone()));
             let odds = state.odds.get(&op.f).filter(|_| matches!(criterion, Criterion::Answer(_)));
             // Such a refusal proves nothing either way: the requests that the system accepts may all hang.
-            let is_usual = is_refused && odds.is_some_and(|it| it.is_usual(error));
+            let is_usual = is_as_usual && odds.is_some();
             if is_met {
                 state.open.remove(&criterion);
                 state.known.extend(is_ok.then_some(criterion));
@@ -140,6 +150,7 @@ impl RecoveryCriteria {
             } else if let Some(misses) = state.open.get_mut(&criterion) {
                 misses.count += 1;
                 misses.timeouts += u32::from(has_timed_out);
+                misses.hung += u32::from(has_timed_out || attempt.took >= HANGING);
                 misses.declined += u32::from(is_declined);
                 let is_refused =
                     is_refused || may_be_refused || odds.is_some() && is_declined && keeps_connection;
@@ -178,14 +189,21 @@ impl RecoveryCriteria {
     /// Decides what is due after the main phase: after faults everything, and otherwise what failed last. Clients connect
     /// to `nodes` nodes, of which those that `must_serve` rejects owe nothing.
     pub fn settle(&self, was_harmed: bool, nodes: usize, must_serve: impl Fn(usize) -> bool) {
-        let State { known, open, serving, .. } = &mut *self.state();
+        let State { known, open, serving, asked, .. } = &mut *self.state();
+        // With fewer clients than nodes, two that serve show that there is no single primary.
+        let all_serve = serving.len() == nodes || serving.len() > 1 && serving == asked;
         if was_harmed {
             open.extend(known.iter().map(|criterion| (criterion.clone(), Misses::default())));
         }
         open.retain(|criterion, _| match criterion {
-            Criterion::Node(node) => serving.len() == nodes && must_serve(*node),
+            Criterion::Node(node) => all_serve && serving.contains(node) && must_serve(*node),
             _ => true,
         });
+    }
+
+    /// Asks no more of single nodes. Clients that move on after a failure do not show whether a node has come back.
+    pub fn spare_nodes(&self) {
+        self.state().open.retain(|it, _| !matches!(it, Criterion::Node(_)));
     }
 
     /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
@@ -236,6 +254,7 @@ mod tests {
                 began_calmly: is_calm,
                 quiet_since: None,
                 may_be_stale: false,
+                took: Duration::ZERO,
                 must_serve: true,
                 keeps_connection: word[2] == b'-',
             };
@@ -271,6 +290,26 @@ mod tests {
         assert_eq!(missed("w0+ w1+", "w0+ w1? r1-"), Some(Criterion::Node(1)));
         assert_eq!(missed("o0+ r0+", "r0+ o0?"), Some(Criterion::Answer("f".into())));
         assert_eq!(missed("o0+ r0+", "r0+ o0-"), Some(Criterion::Answer("f".into())));
+    }
+
+    #[test]
+    fn a_node_that_only_refuses_has_not_come_back() {
+        let criteria = played("w0+ w1+", "");
+        play(&criteria, "w0+ w1- r1-", false);
+        let missed = criteria.missed();
+        assert_eq!((&missed[0].0, missed[0].1.refused), (&Criterion::Node(1), 1));
+    }
+
+    #[test]
+    fn nodes_owe_answers_although_others_have_no_client() {
+        for (calm, owes) in [("w0+ w1+", true), ("w1+", false), ("w0+ w1+ w2?", false)] {
+            let criteria = RecoveryCriteria::default();
+            play(&criteria, calm, true);
+            criteria.settle(true, 3, |_| true);
+            criteria.await_open();
+            play(&criteria, "w0+ w1?", false);
+            assert_eq!(!criteria.missed().is_empty(), owes, "{calm}");
+        }
     }
 
     #[test]
@@ -325,7 +364,7 @@ mod tests {
     #[test]
     fn standbys_refusals_and_later_misses_are_no_stall() {
         assert_eq!(missed("w0+ w1?", "w0? w1+"), None, "the primary has changed");
-        assert_eq!(missed("w0+ r1+", "w0+ w1-"), None, "a node that refuses is alive");
+        assert_eq!(missed("w0+ r1+", "w0+ w1- r1+"), None, "a replica refuses only writes");
         assert_eq!(missed("o0+ o0- r0+", &always("o0-")), None, "sold out");
         assert_eq!(missed("w0+ w1+", "w0+ w0? w1+"), None);
         assert_eq!(missed("r0+ w0?", "r0+ w0?"), None, "writes never worked");

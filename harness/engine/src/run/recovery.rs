@@ -26,8 +26,10 @@ const ROUND_TIME: Duration = Duration::from_secs(8);
 const NEVER_SERVED: &str = "never-served";
 /// The same if the client may only have to connect again.
 const OLD_CONNECTIONS: &str = "old-connections";
-/// The same if the system may be refusing to work with the damaged data of a minority.
+/// The same if the system may be refusing to work with the damaged data of a node.
 const BESIDE_DAMAGE: &str = "beside-damage";
+/// The same if a server may only be ending by design, as one does that is recycled.
+const PLANNED_EXITS: &str = "planned-exits";
 const COMMAND_LIMIT: Duration = Duration::from_secs(10);
 const SLOW_PROBE: &str = "the probes pass only with more time than they may take; if they are slow by themselves, and not the \
     system, raise their `limit`";
@@ -56,11 +58,10 @@ impl ActiveRun<'_> {
         let deployment = &self.deployment;
         let criteria = &deployment.criteria;
         criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| deployment.must_serve(node));
-        let spoilt = (0..deployment.nodes.len()).find(|&node| deployment.excuses.is_spoilt(node));
-        let (is_spoilt, may_refuse) = (spoilt.is_some(), self.has_spoilt_majority());
+        let spoilt = self.spoilt_nodes().next();
         let (mut served, mut missed) = (None, Vec::new());
         let mut traffic = None;
-        if !may_refuse && criteria.await_open().is_some() {
+        if criteria.await_open().is_some() {
             if self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
@@ -72,7 +73,12 @@ impl ActiveRun<'_> {
         // What has never worked may only have had no calm moment. Giving it one costs little in virtual time.
         let is_virtual = deployment.nodes.iter().any(|node| node.has_virtual_time());
         let mut never = Vec::new();
-        if is_virtual && !may_refuse && missed.is_empty() && load.only.is_none() && criteria.open_unmet() {
+        if is_virtual
+            && !self.has_spoilt_majority()
+            && missed.is_empty()
+            && load.only.is_none()
+            && criteria.open_unmet()
+        {
             if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
@@ -94,8 +100,18 @@ impl ActiveRun<'_> {
         };
         let seconds = served.unwrap_or(probed).duration_since(healed).as_secs_f64();
         let has_clients = !needs_no_client(self.spec.workload.name());
-        let is_refused =
-            |misses: &Misses| self.spec.workload.name() == OWN && misses.refused > 0 || misses.may_be_chance;
+        let is_refused = |(criterion, misses): &(Criterion, Misses)| {
+            let may_refuse = self.spec.workload.name() == OWN || matches!(criterion, Criterion::Node(_));
+            may_refuse && misses.refused > 0 || misses.may_be_chance
+        };
+        if self.refuses_damaged_data(&missed) {
+            let text = format!(
+                "operations are refused after healing, which a system may do once half of a role has damaged data ({})",
+                attempts(&missed[0].1, seconds)
+            );
+            self.note("warning", text);
+            missed.clear();
+        }
         Ok(if !missed.is_empty() && (deployment.stop.is_stopped() || self.room.is_short()) {
             Recovery::Failed
         } else if let Some(node) = spoilt.filter(|_| !missed.is_empty()) {
@@ -107,7 +123,7 @@ impl ActiveRun<'_> {
                     deployment.name(node)
                 )
             })
-        } else if let Some((criterion, misses)) = missed.iter().find(|(_, it)| !is_refused(it)) {
+        } else if let Some((criterion, misses)) = missed.iter().find(|it| !is_refused(it)) {
             if !self.serves_new_connections(load).await? {
                 if traffic.and_then(|it| it.sent()) == Some(0) {
                     // A library that never answers has a bug. One that reports errors may leave reconnecting to its caller.
@@ -136,7 +152,7 @@ impl ActiveRun<'_> {
                 }
             })
         } else if has_clients && !criteria.has_served() {
-            let cause = (!never.is_empty() || !is_virtual && !is_spoilt).then_some(NEVER_SERVED);
+            let cause = (!never.is_empty() || !is_virtual && spoilt.is_none()).then_some(NEVER_SERVED);
             self.note_undecided(cause, "the probes pass, but no operation has succeeded".into())
         } else if !never.is_empty() {
             self.note_each(NEVER_SERVED, &never, |what, misses| {
@@ -166,6 +182,15 @@ impl ActiveRun<'_> {
         })
     }
 
+    fn spoilt_nodes(&self) -> impl Iterator<Item = usize> {
+        (0..self.deployment.nodes.len()).filter(|&node| self.deployment.excuses.is_spoilt(node))
+    }
+
+    /// Whether the system has an excuse for these misses, and turns the operations away. A hang is no refusal.
+    fn refuses_damaged_data(&self, missed: &[(Criterion, Misses)]) -> bool {
+        !missed.is_empty() && missed.iter().all(|(_, it)| it.hung == 0) && self.has_spoilt_majority()
+    }
+
     /// Whether half of a role or more has damaged data, so that even a correct system may refuse all work.
     fn has_spoilt_majority(&self) -> bool {
         let (all, excuses) = (self.deployment.nodes.len(), &self.deployment.excuses);
@@ -177,15 +202,25 @@ impl ActiveRun<'_> {
     /// Resumes the workload until the cluster has met its criteria. Returns those that it has missed up to the limit.
     async fn wait_for_workload(&self, load: &mut Load) -> Result<Vec<(Criterion, Misses)>, Error> {
         let (criteria, limit) = (&self.deployment.criteria, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
-        let first_part = (limit / 2).min(FAIL_STOP_LIMIT);
+        let first_part =
+            (limit / 2).min(if self.has_spoilt_majority() { SPOILT_LIMIT } else { FAIL_STOP_LIMIT });
         self.deployment.set_awaited(Some("the workload to succeed again".into()));
         if let Some(met) = criteria.await_open() {
             load.resume(first_part, &met, false).await?;
         }
-        if let Some(met) = criteria.missed().first().and_then(|_| criteria.await_open()) {
+        let missed = criteria.missed();
+        if missed.is_empty() || self.refuses_damaged_data(&missed) {
+            return Ok(missed);
+        }
+        // The only node that serves may be one without a client.
+        let moves_clients = self.spec.workers < self.client_nodes()
+            && missed.iter().any(|(it, _)| !matches!(it, Criterion::Node(_)));
+        if moves_clients {
+            criteria.spare_nodes();
+        }
+        if let Some(met) = criteria.await_open() {
             self.restart_excused(&Vec::from_iter(0..self.deployment.nodes.len())).await;
-            // The only node that serves may be one without a client.
-            load.resume(limit - first_part, &met, self.spec.workers < self.client_nodes()).await?;
+            load.resume(limit - first_part, &met, moves_clients).await?;
         }
         Ok(criteria.missed())
     }
@@ -358,7 +393,10 @@ impl ActiveRun<'_> {
                     self.note_undecided(Some("slow-probe"), SLOW_PROBE.to_owned());
                     return None;
                 }
-                self.note_unready(&waiting, &last, has_relapsed, seconds);
+                match self.doubt_of_unready(&waiting, &last) {
+                    Some((cause, why)) => _ = self.note_undecided(Some(cause), why),
+                    None => self.note_unready(&waiting, &last, has_relapsed, seconds),
+                }
                 return None;
             }
             if interrupted {
@@ -369,6 +407,27 @@ impl ActiveRun<'_> {
             tokio::time::sleep(ready::recovery_pause(is_virtual, begun.elapsed(), self.spec.recovery_limit))
                 .await;
         }
+    }
+
+    /// The cause and the reason if a correct system may leave these nodes unready. `said` has each node's last failed probe.
+    fn doubt_of_unready(&self, waiting: &[usize], said: &[String]) -> Option<(&'static str, String)> {
+        let (deployment, &first) = (&self.deployment, waiting.first()?);
+        let name = deployment.name(first);
+        if waiting.iter().all(|&node| self.crash_loops.may_be_planned(node)) {
+            let why = format!(
+                "a program on {name} keeps ending with exit code 0 after a while; if it does so by design, let `warm_up` last \
+                 until it has ended once"
+            );
+            return Some((PLANNED_EXITS, why));
+        }
+        // The built-in targets replicate all their data, so they need no single node.
+        self.spec.target.described()?;
+        let damaged = deployment.name(self.spoilt_nodes().find(|&node| !said[node].is_empty())?);
+        let why = format!(
+            "{name} has not recovered ({}); that is a failure, unless it needs {damaged}, which refuses its damaged data",
+            self.crash_loops.describe(deployment, first).unwrap_or(said[first].clone())
+        );
+        Some((BESIDE_DAMAGE, why))
     }
 
     /// Records the nodes that are still `waiting`. `said` has each node's last failed probe, and `has_relapsed` says

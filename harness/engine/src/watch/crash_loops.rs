@@ -12,6 +12,8 @@ use crate::failed_start::end_of_log;
 
 /// How long the programs must go without a failure: half as long again as between the last two exits, within these bounds.
 const STAY_UP: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(20));
+/// A program that ends sooner than this after its last exit is not being recycled.
+const PLANNED_LIFE_MIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
@@ -19,6 +21,7 @@ struct Failure {
     at: Instant,
     /// How long after this one another would continue the loop.
     period: Duration,
+    may_be_planned: bool,
     program: String,
     exit: Exit,
 }
@@ -36,8 +39,14 @@ impl CrashLoops {
     /// so long ago.
     pub fn failed(&self, node: usize, program: &str, exit: Exit, previous: Duration) {
         let period = (previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
-        self.failures()
-            .insert(node, Failure { at: Instant::now(), period, program: program.to_owned(), exit });
+        let (program, may_be_planned) =
+            (program.to_owned(), exit == Exit::Code(0) && previous >= PLANNED_LIFE_MIN);
+        self.failures().insert(node, Failure { at: Instant::now(), period, may_be_planned, program, exit });
+    }
+
+    /// Whether a node is in a loop in which its program runs for a while, and then ends without an error.
+    pub fn may_be_planned(&self, node: usize) -> bool {
+        self.failures().get(&node).is_some_and(|it| it.may_be_planned && it.at.elapsed() < it.period)
     }
 
     /// The loop that a node is in now, with the end of the program's log.

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use squall_history::internal::{
-    Rewritten, UNMATCHED, absent_value, clues, may_mean_absent, rewritten, tells_empty_rows, unanswered,
-    with_values,
+    Rewritten, UNMATCHED, absent_value, clues, failed, may_mean_absent, rewritten, tells_empty_rows,
+    unanswered, with_values,
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
@@ -360,20 +360,38 @@ pub(super) fn first_changes(history: &History) -> Option<Doubt> {
     Some(Doubt { other: without(history, missed()), advice })
 }
 
-/// A write of null is a delete, but a store that also has deletes, or lists its keys, may keep it as a value.
+/// A write of null is a delete, but a store may keep it as a value. Deletes, listings and conditions then find its row.
 pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
-    let is_null = |op: &Op<'_>| matches!(op.f, "write" | "insert") && op.input.is_nil() && history.is_keyed();
-    let first = history
-        .ops()
-        .find(|op| matches!(op.f, "delete" | "scan"))
-        .and_then(|_| history.ops().find(is_null))?;
+    let is_null = |op: &Op<'_>| match op.f {
+        "write" | "insert" => op.input.is_nil(),
+        f => f == "cas" && op.input.as_pair().is_some_and(|(_, new)| new.is_nil()),
+    };
+    let first = history.is_keyed().then(|| history.ops().find(is_null))??;
     let keys: HashSet<&Value> = history.ops().filter(is_null).map(|op| op.key).collect();
+    let advice = format!(
+        "operation #{} writes null. If the store keeps that as a value, record another one; if not, a delete",
+        first.index
+    );
+    if !history.ops().any(|op| matches!(op.f, "delete" | "scan")) {
+        let is_refused = |op: &Op<'_>| {
+            op.f == "cas"
+                && op.output.as_str() == Some("mismatch")
+                && op.input.as_pair().is_some_and(|(old, _)| old.is_nil())
+                && keys.contains(op.key)
+        };
+        let refused = Vec::from_iter(history.ops().filter(is_refused).map(|op| op.index as usize));
+        return (!refused.is_empty() && history.len() >= HABIT_MIN && !is_of_jepsen(history))
+            .then(|| Doubt { other: failed(history, &refused), advice });
+    }
     let stored = rewritten(history, |op| {
-        is_null(op).then(|| Rewritten {
-            f: "write",
-            key: op.key.clone(),
-            input: "null".into(),
-            output: Value::Nil,
+        let key = is_null(op).then(|| op.key.clone())?;
+        Some(match op.input.as_pair() {
+            Some((old, _)) => {
+                let input = Value::list([old.clone(), "null".into()]);
+                let output = if op.output == op.input { input.clone() } else { op.output.clone() };
+                Rewritten { f: "cas", key, input, output }
+            }
+            None => Rewritten { f: "write", key, input: "null".into(), output: Value::Nil },
         })
     });
     let unclear = history.ops().filter(|op| {
@@ -381,13 +399,7 @@ pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
         op.f == "read" && op.outcome == Outcome::Ok && op.output.is_nil() && keys.contains(op.key)
             || op.f == "scan" && op.output.as_list().unwrap_or_default().iter().any(has_null)
     });
-    Some(Doubt {
-        other: without(&stored, unclear),
-        advice: format!(
-            "operation #{} writes null. If the store keeps that as a value, record another one; if not, a delete",
-            first.index
-        ),
-    })
+    Some(Doubt { other: without(&stored, unclear), advice })
 }
 
 /// The same for the steps of transactions.

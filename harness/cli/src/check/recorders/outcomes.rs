@@ -763,3 +763,22 @@ fn an_old_value_of_zero_is_no_refusal() {
         assert_ne!(of_calls(&calls, flags), Ok(super::Valid::Yes), "{flags}");
     }
 }
+
+#[test]
+fn a_conditional_put_may_store_null() {
+    for last in [json!(["del", null, 1]), json!(["setnx", 5, 0])] {
+        let round = |at: i64| {
+            [
+                json!(["setnx", at, null, 1]),
+                json!(["get", at, null, null]),
+                json!([last[0], at, last[1], last[2]]),
+                json!(["setnx", at + 100, 7, 1]),
+                json!([last[0], at + 100, last[1], last[2]]),
+                json!([last[0], at + 100, last[1], 0]),
+            ]
+        };
+        let calls = Json::from_iter((0..10).flat_map(round));
+        assert!(of_calls(&calls, "").unwrap_err().contains("writes null"), "{last}");
+        assert_eq!(of_calls(&calls, "--literal"), Ok(super::Valid::No));
+    }
+}

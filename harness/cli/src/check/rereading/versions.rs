@@ -122,7 +122,7 @@ fn is_named_part(whole: &str, part: &str) -> bool {
 fn is_named(name: &str) -> bool {
     let holds_one = HOLDERS.contains(&name);
     let name = plain_name(name.trim_start_matches('_'));
-    let words = ["version", "revision", "rev", "etag", "cas", "match", "expected"];
+    let words = ["version", "ver", "generation", "revision", "rev", "etag", "cas", "match", "expected"];
     holds_one || name == "seq-no" || name.split('-').any(|it| words.contains(&it))
 }
 

@@ -48,6 +48,16 @@ def setting(path: str, value: object) -> Change:
     return change
 
 
+def kill_an_application(at: str, keys: Map) -> Change:
+    """Also sets these keys of the campaign."""
+
+    def change(dice: Dice, project: Project) -> None:
+        kill = {"at": at, "for": "500ms", "fault": "kill", "on": "app2"}
+        project.campaign |= {**keys, "schedule": [kill]}
+
+    return change
+
+
 def weaken_the_test(dice: Dice, project: Project) -> None:
     if dice["way"] == "client":
         project.top["may_lose"], project.top["promises"] = "any", "read-uncommitted"

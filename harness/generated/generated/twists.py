@@ -269,6 +269,31 @@ TWISTS: dict[str, Twist] = {
         {"bug": "hangs", "in": "db", "when": "restarted"},
         needs="kill",
     ),
+    **{
+        f"one-application-hangs-{name}": Twist(
+            {
+                **CHECKED,
+                "way": "client own",
+                "trial": "campaign",
+                "provider": "simulated",
+                "form": "roles",
+                "apps": "3",
+                "language": "c",
+                "app-ready": "port",
+                "slow": "none",
+                "fault": "none",
+                "schedule": "none",
+                "workload": "set register counter",
+            },
+            {"bug": "hangs", "in": "app", "when": "restarted"},
+            prepare=changes.kill_an_application(at, keys),
+            weight=1,
+        )
+        for name, at, keys in (
+            ("with-few-clients", "4s", {"concurrency": 2}),
+            ("from-the-start", "0s", {"warm_up": "0s"}),
+        )
+    },
     "bad-first-start": Twist(
         {**UNRESTARTED, "trial": "hunt", "setup": "yes", "form": "roles plain images"},
         {"bug": "bad-first-start", "in": "db"},

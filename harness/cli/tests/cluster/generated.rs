@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 81] = [
+const NIGHTLY: [(&str, &str, &str); 83] = [
     (
         "silent_templates_that_miss_the_server",
         "180324",
@@ -84,6 +84,8 @@ const NIGHTLY: [(&str, &str, &str); 81] = [
         "1-3",
         "twist=rare-writes-hang trial=campaign fault=bit-flip provider=simulated package=python members=none",
     ),
+    ("one_node_hangs_with_few_clients", "1-2", "twist=one-application-hangs-with-few-clients members=none"),
+    ("one_node_hangs_from_the_start", "1-2", "twist=one-application-hangs-from-the-start members=none"),
     ("rare_hangs", "1-6", "twist=rare-writes-hang package=python members=none apps=0"),
     (
         "hung_drivers",

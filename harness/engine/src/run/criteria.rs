@@ -84,6 +84,12 @@ struct State {
     serving: BTreeSet<usize>,
     /// Those to which one was addressed.
     asked: BTreeSet<usize>,
+    /// The node of the last success without a fault, and since when there was none.
+    last_served: Option<(usize, Option<Instant>)>,
+    /// Whether two nodes have served with no fault in between, so that there is no single primary.
+    serve_together: bool,
+    /// For each node, whether all its operations without a fault have hung.
+    only_hangs: BTreeMap<usize, bool>,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
     silences: Silences,
@@ -135,6 +141,12 @@ impl RecoveryCriteria {
         };
         state.serving.extend((is_ok && is_calm).then_some(node));
         state.asked.extend(is_calm.then_some(node));
+        let has_hung = has_timed_out || attempt.took >= HANGING;
+        if is_calm || attempt.quiet_since.is_some() {
+            *state.only_hangs.entry(node).or_insert(true) &= has_hung && must_serve;
+            let before = is_ok.then(|| state.last_served.replace((node, attempt.quiet_since))).flatten();
+            state.serve_together |= before.is_some_and(|it| it.0 != node && it.1 == attempt.quiet_since);
+        }
         let is_as_usual = is_refused && state.odds.get(&op.f).is_some_and(|it| it.is_usual(error));
         let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_as_usual)];
         for (criterion, is_met) in general.into_iter().chain(of_operation) {
@@ -150,7 +162,7 @@ impl RecoveryCriteria {
             } else if let Some(misses) = state.open.get_mut(&criterion) {
                 misses.count += 1;
                 misses.timeouts += u32::from(has_timed_out);
-                misses.hung += u32::from(has_timed_out || attempt.took >= HANGING);
+                misses.hung += u32::from(has_hung);
                 misses.declined += u32::from(is_declined);
                 let is_refused =
                     is_refused || may_be_refused || odds.is_some() && is_declined && keeps_connection;
@@ -206,10 +218,14 @@ impl RecoveryCriteria {
         self.state().open.retain(|it, _| !matches!(it, Criterion::Node(_)));
     }
 
-    /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
+    /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, so it owes
+    /// something only if it hangs while several others serve.
     pub fn open_unmet(&self) -> bool {
-        let State { known, open, tried, .. } = &mut *self.state();
-        let unmet = tried.difference(known).filter(|it| !matches!(it, Criterion::Node(_)));
+        let State { known, open, tried, serve_together, only_hangs, .. } = &mut *self.state();
+        let unmet = tried.difference(known).filter(|it| match it {
+            Criterion::Node(node) => *serve_together && only_hangs.get(node) == Some(&true),
+            _ => true,
+        });
         open.extend(unmet.map(|criterion| (criterion.clone(), Misses::default())));
         !open.is_empty()
     }
@@ -236,7 +252,7 @@ mod tests {
     use super::*;
 
     /// A word is an operation (`r`ead, `w`rite, `o`wn or own `l`ookup), its node, and `+` for ok, `-` for fail, `!` for
-    /// one that closes the connection, or `?` for info.
+    /// one that closes the connection, `?` for info, or `~` for one after a long wait.
     fn play(criteria: &RecoveryCriteria, words: &str, is_calm: bool) {
         for word in words.split_whitespace().map(str::as_bytes) {
             let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
@@ -254,7 +270,7 @@ mod tests {
                 began_calmly: is_calm,
                 quiet_since: None,
                 may_be_stale: false,
-                took: Duration::ZERO,
+                took: if word[2] == b'~' { HANGING } else { Duration::ZERO },
                 must_serve: true,
                 keeps_connection: word[2] == b'-',
             };
@@ -309,6 +325,15 @@ mod tests {
             criteria.await_open();
             play(&criteria, "w0+ w1?", false);
             assert_eq!(!criteria.missed().is_empty(), owes, "{calm}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_only_hangs_beside_several_that_serve_is_no_standby() {
+        for (calm, is_unmet) in [("w0+ w1+ w2~", true), ("w0+ w0+ w2~", false), ("w0+ w1+ w2~ w2-", false)] {
+            let criteria = played(calm, "");
+            play(&criteria, "w0+ w1+", false);
+            assert_eq!((criteria.missed().len(), criteria.open_unmet()), (0, is_unmet), "{calm}");
         }
     }
 

@@ -10,6 +10,7 @@ pub(crate) mod final_phase;
 pub(crate) mod floors;
 mod odds;
 pub(crate) mod opening;
+mod peers;
 mod preparation;
 pub(crate) mod progress;
 mod recovery;

@@ -28,6 +28,14 @@ class Twist:
     is_innocent: bool = False
     weight: int = 2
 
+    @property
+    def may_sleep(self) -> bool:
+        """Whether the faults of one run can keep the bug from striking. The store's timer starts again at each kill."""
+        return bool(self.needs) or self.bug.get("bug") in TIMED_BUGS
+
+
+#: These strike 1.2 s after a start.
+TIMED_BUGS = ("complaint", "segfault", "child-segfault", "abort", "exit")
 
 CHECKED = {
     "way": "client own commands templates",

@@ -112,14 +112,12 @@ pub(crate) async fn ask_all(
     let tired = question == Question::Healed { tired: true };
     let mut waiting = Vec::new();
     while let Some(answer) = asked.join_next().await {
-        let Ok((node, why)) = answer else { continue };
         // A node with corrupted data may refuse to serve, so the wait for it is short.
-        let is_spoilt = deployment.excuses.is_spoilt(node);
-        if let Some(why) = why {
+        if let Ok((node, Some(why))) = answer
+            && !(deployment.excuses.is_spoilt(node) && (tired || deployment.running(node) == 0))
+        {
             last[node] = why;
-            waiting.extend((!(is_spoilt && (tired || deployment.running(node) == 0))).then_some(node));
-        } else if is_spoilt {
-            last[node].clear();
+            waiting.push(node);
         }
     }
     waiting.sort_unstable();

@@ -8,13 +8,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::odds::{Odds, names_a_refusal};
+use super::peers::Peers;
 use super::silences::Silences;
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
 
-/// An attempt that takes so long has waited for something, and was not turned away.
-const HANGING: Duration = Duration::from_secs(1);
+/// An attempt has waited for something, and was not turned away, if it takes ten times as long as a success did before the faults, within
+/// these bounds. A client may have its own short timeout.
+const HANGING: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
 
 /// Something that a working cluster does, the most general first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +29,8 @@ pub(crate) enum Criterion {
     Answer(Arc<str>),
     /// A node serves, or has only the usual refusals. This is asked unless the nodes took turns before the first fault.
     Node(usize),
+    /// The same for its writes. This is asked only of one that keeps failing beside others that write.
+    Writer(usize),
 }
 
 /// The circumstances of an operation.
@@ -84,15 +88,20 @@ struct State {
     serving: BTreeSet<usize>,
     /// Those to which one was addressed.
     asked: BTreeSet<usize>,
-    /// The node of the last success without a fault, and since when there was none.
-    last_served: Option<(usize, Option<Instant>)>,
-    /// Whether two nodes have served with no fault in between, so that there is no single primary.
-    serve_together: bool,
-    /// For each node, whether all its operations without a fault have hung.
-    only_hangs: BTreeMap<usize, bool>,
+    /// The number and the total time of those successes.
+    calm_successes: (u32, Duration),
+    peers: Peers,
+    writers: Peers,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
     silences: Silences,
+}
+
+impl State {
+    fn is_hanging(&self, took: Duration) -> bool {
+        let (count, total) = self.calm_successes;
+        took >= (total * 10).checked_div(count).unwrap_or_default().clamp(HANGING.0, HANGING.1)
+    }
 }
 
 /// The criteria of a run's cluster.
@@ -141,15 +150,23 @@ impl RecoveryCriteria {
         };
         state.serving.extend((is_ok && is_calm).then_some(node));
         state.asked.extend(is_calm.then_some(node));
-        let has_hung = has_timed_out || attempt.took >= HANGING;
-        if is_calm || attempt.quiet_since.is_some() {
-            *state.only_hangs.entry(node).or_insert(true) &= has_hung && must_serve;
-            let before = is_ok.then(|| state.last_served.replace((node, attempt.quiet_since))).flatten();
-            state.serve_together |= before.is_some_and(|it| it.0 != node && it.1 == attempt.quiet_since);
+        let has_hung = has_timed_out || state.is_hanging(attempt.took);
+        if is_ok && is_calm {
+            state.calm_successes = (state.calm_successes.0.saturating_add(1), state.calm_successes.1 + attempt.took);
         }
         let is_as_usual = is_refused && state.odds.get(&op.f).is_some_and(|it| it.is_usual(error));
+        if is_calm || attempt.quiet_since.is_some() {
+            for peers in [Some(&mut state.peers), (!op.read_only).then_some(&mut state.writers)].into_iter().flatten() {
+                match is_ok {
+                    true => peers.add_success(node, attempt.quiet_since),
+                    false if is_as_usual || !must_serve => peers.excuse(node),
+                    false => peers.add_failure(node, has_hung),
+                }
+            }
+        }
         let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_as_usual)];
-        for (criterion, is_met) in general.into_iter().chain(of_operation) {
+        let of_writes = (!op.read_only).then_some((Criterion::Writer(node), is_ok || is_as_usual));
+        for (criterion, is_met) in general.into_iter().chain(of_operation).chain(of_writes) {
             state.tried.extend((!is_met).then(|| criterion.clone()));
             let odds = state.odds.get(&op.f).filter(|_| matches!(criterion, Criterion::Answer(_)));
             // Such a refusal proves nothing either way: the requests that the system accepts may all hang.
@@ -209,23 +226,25 @@ impl RecoveryCriteria {
         }
         open.retain(|criterion, _| match criterion {
             Criterion::Node(node) => all_serve && serving.contains(node) && must_serve(*node),
+            Criterion::Writer(_) => false,
             _ => true,
         });
     }
 
-    /// Asks no more of single nodes. Clients that move on after a failure do not show whether a node has come back.
-    pub fn spare_nodes(&self) {
-        self.state().open.retain(|it, _| !matches!(it, Criterion::Node(_)));
+    /// Opens the criteria of the nodes that keep failing while several others serve, and returns whether there are any.
+    pub fn open_failing(&self, must_serve: impl Fn(usize) -> bool) -> bool {
+        let State { open, peers, writers, .. } = &mut *self.state();
+        let nodes = BTreeSet::from_iter(peers.failing().filter(|&node| must_serve(node)));
+        let writers = writers.failing().filter(|node| must_serve(*node) && !nodes.contains(node));
+        let all = nodes.iter().copied().map(Criterion::Node).chain(writers.map(Criterion::Writer));
+        open.extend(all.map(|criterion| (criterion, Misses::default())));
+        !open.is_empty()
     }
 
-    /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, so it owes
-    /// something only if it hangs while several others serve.
+    /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
     pub fn open_unmet(&self) -> bool {
-        let State { known, open, tried, serve_together, only_hangs, .. } = &mut *self.state();
-        let unmet = tried.difference(known).filter(|it| match it {
-            Criterion::Node(node) => *serve_together && only_hangs.get(node) == Some(&true),
-            _ => true,
-        });
+        let State { known, open, tried, .. } = &mut *self.state();
+        let unmet = tried.difference(known).filter(|it| !matches!(it, Criterion::Node(_) | Criterion::Writer(_)));
         open.extend(unmet.map(|criterion| (criterion.clone(), Misses::default())));
         !open.is_empty()
     }
@@ -270,7 +289,7 @@ mod tests {
                 began_calmly: is_calm,
                 quiet_since: None,
                 may_be_stale: false,
-                took: if word[2] == b'~' { HANGING } else { Duration::ZERO },
+                took: if word[2] == b'~' { HANGING.0 } else { Duration::ZERO },
                 must_serve: true,
                 keeps_connection: word[2] == b'-',
             };
@@ -329,11 +348,19 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_only_hangs_beside_several_that_serve_is_no_standby() {
-        for (calm, is_unmet) in [("w0+ w1+ w2~", true), ("w0+ w0+ w2~", false), ("w0+ w1+ w2~ w2-", false)] {
-            let criteria = played(calm, "");
-            play(&criteria, "w0+ w1+", false);
-            assert_eq!((criteria.missed().len(), criteria.open_unmet()), (0, is_unmet), "{calm}");
+    fn a_node_that_keeps_failing_beside_several_that_serve_is_no_standby() {
+        let rows = [
+            ("w2~ w2~", "w2~", Some(Criterion::Node(2))),
+            ("w1- r1+ w1-", "r1+ w1-", Some(Criterion::Writer(1))),
+            ("w1- r1+ w1-", "w1- w1+", None),
+        ];
+        for (before, after, expected) in rows {
+            let criteria = played(&format!("w0+ w1+ w0+ w1+ w0+ {before}"), "");
+            play(&criteria, "w0+ r1+", false);
+            assert!(criteria.missed().is_empty() && criteria.open_failing(|_| true), "{before}");
+            criteria.await_open();
+            play(&criteria, after, false);
+            assert_eq!(criteria.missed().pop().map(|it| it.0), expected);
         }
     }
 

@@ -8,7 +8,7 @@ use squall_facts::notes::{Recovered, UNSTEADY, Unready};
 use super::{ActiveRun, FINAL_LIMIT_MIN};
 use crate::Error;
 use crate::deployment::ready;
-use crate::described::{self, Group, OWN, Restart, needs_no_client};
+use crate::described::{self, OWN, Restart, needs_no_client};
 use crate::run::criteria::{Criterion, Misses};
 use crate::run::silences::{Silences, Unsteady};
 use crate::scheduler::Load;
@@ -87,8 +87,15 @@ impl ActiveRun<'_> {
             self.trouble()?;
             served = Some(Instant::now());
         }
-        let mut unsteady = Vec::new();
-        if served.is_some() && missed.is_empty() && never.is_empty() && load.only.is_none() {
+        let is_open = served.is_some() && missed.is_empty() && never.is_empty() && load.only.is_none();
+        let (mut failing, mut unsteady) = (Vec::new(), Vec::new());
+        if is_open && criteria.open_failing(|node| deployment.must_serve(node)) {
+            failing = self.wait_for_workload(load).await?;
+            failing.retain(|(_, it)| it.count > 1 && !deployment.stop.is_stopped());
+            self.trouble()?;
+            served = Some(Instant::now());
+        }
+        if is_open && failing.is_empty() {
             unsteady = self.wait_until_steady(load, &mut served).await?;
             self.trouble()?;
         }
@@ -106,7 +113,7 @@ impl ActiveRun<'_> {
         };
         if self.refuses_damaged_data(&missed) {
             let text = format!(
-                "operations are refused after healing, which a system may do once half of a role has damaged data ({})",
+                "operations are refused after healing, which a system may do once half of its nodes have damaged data ({})",
                 attempts(&missed[0].1, seconds)
             );
             self.note("warning", text);
@@ -158,6 +165,13 @@ impl ActiveRun<'_> {
             self.note_each(NEVER_SERVED, &never, |what, misses| {
                 format!("the probes pass, but no {what} has ever succeeded ({})", attempts(misses, seconds))
             })
+        } else if !failing.is_empty() {
+            self.note_each("failing-node", &failing, |what, misses| {
+                format!(
+                    "the probes pass and other nodes serve, but every {what} fails ({})",
+                    attempts(misses, seconds)
+                )
+            })
         } else if !unsteady.is_empty() {
             for Unsteady { f, silent, all, last: (node, error) } in unsteady {
                 let node = deployment.name(node);
@@ -188,15 +202,13 @@ impl ActiveRun<'_> {
 
     /// Whether the system has an excuse for these misses, and turns the operations away. A hang is no refusal.
     fn refuses_damaged_data(&self, missed: &[(Criterion, Misses)]) -> bool {
-        !missed.is_empty() && missed.iter().all(|(_, it)| it.hung == 0) && self.has_spoilt_majority()
+        !missed.is_empty() && missed.iter().all(|(_, it)| 4 * it.hung <= it.count) && self.has_spoilt_majority()
     }
 
-    /// Whether half of a role or more has damaged data, so that even a correct system may refuse all work.
+    /// Whether half of the nodes that clients use have damaged data, so that even a correct system may refuse all work.
     fn has_spoilt_majority(&self) -> bool {
-        let (all, excuses) = (self.deployment.nodes.len(), &self.deployment.excuses);
-        Group::all(&*self.spec.target).iter().map(|group| group.nodes(all)).any(|nodes| {
-            nodes.clone().filter(|&node| excuses.is_spoilt(node)).count() > nodes.len().saturating_sub(1) / 2
-        })
+        let nodes = self.client_nodes();
+        self.spoilt_nodes().filter(|&node| node < nodes).count() > nodes.saturating_sub(1) / 2
     }
 
     /// Resumes the workload until the cluster has met its criteria. Returns those that it has missed up to the limit.
@@ -212,14 +224,11 @@ impl ActiveRun<'_> {
         if missed.is_empty() || self.refuses_damaged_data(&missed) {
             return Ok(missed);
         }
-        // The only node that serves may be one without a client.
-        let moves_clients = self.spec.workers < self.client_nodes()
-            && missed.iter().any(|(it, _)| !matches!(it, Criterion::Node(_)));
-        if moves_clients {
-            criteria.spare_nodes();
-        }
+        // The only node that serves may be one without a client, unless the nodes with clients owe answers themselves.
+        let is_of_node = |it: &Criterion| matches!(it, Criterion::Node(_) | Criterion::Writer(_));
+        let moves_clients = self.spec.workers < self.client_nodes() && !missed.iter().any(|(it, _)| is_of_node(it));
         if let Some(met) = criteria.await_open() {
-            self.restart_excused(&Vec::from_iter(0..self.deployment.nodes.len())).await;
+            self.restart_excused().await;
             load.resume(limit - first_part, &met, moves_clients).await?;
         }
         Ok(criteria.missed())
@@ -262,7 +271,7 @@ impl ActiveRun<'_> {
             } else if is_last {
                 return Ok(unsteady);
             } else if round == 2 {
-                self.restart_excused(&Vec::from_iter(0..deployment.nodes.len())).await;
+                self.restart_excused().await;
             }
             functions = unsteady.into_iter().map(|it| it.f).collect();
             // The first round may only have met stale connections.
@@ -277,7 +286,7 @@ impl ActiveRun<'_> {
             Criterion::Succeed => ("no-progress", "no operation succeeds".to_owned()),
             Criterion::Write => ("no-writes", "only reads succeed".to_owned()),
             Criterion::Answer(f) => ("unanswered-operation", format!("`{f}` gets no answer")),
-            Criterion::Node(node) => {
+            Criterion::Node(node) | Criterion::Writer(node) => {
                 ("silent-node", format!("{} serves no operation", self.deployment.name(*node)))
             }
         };
@@ -305,6 +314,10 @@ impl ActiveRun<'_> {
                 Criterion::Write => self.note_undecided(Some(cause), why("write", misses)),
                 Criterion::Node(node) if missed[0].0 != Criterion::Succeed => {
                     let what = format!("operation on {}", self.deployment.name(*node));
+                    self.note_undecided(Some(cause), why(&what, misses))
+                }
+                Criterion::Writer(node) => {
+                    let what = format!("write on {}", self.deployment.name(*node));
                     self.note_undecided(Some(cause), why(&what, misses))
                 }
                 Criterion::Succeed | Criterion::Node(_) => {
@@ -367,7 +380,8 @@ impl ActiveRun<'_> {
             }
             if !restarted && begun.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
                 restarted = true;
-                self.restart_excused(&waiting).await;
+                // The probes of the waiting nodes may ask one that passes its own.
+                self.restart_excused().await;
             }
             let restarts = |node: usize| {
                 described::role_of(&*self.spec.target, node)
@@ -422,9 +436,9 @@ impl ActiveRun<'_> {
         }
         // The built-in targets replicate all their data, so they need no single node.
         self.spec.target.described()?;
-        let damaged = deployment.name(self.spoilt_nodes().find(|&node| !said[node].is_empty())?);
+        let damaged = deployment.name(self.spoilt_nodes().next()?);
         let why = format!(
-            "{name} has not recovered ({}); that is a failure, unless it needs {damaged}, which refuses its damaged data",
+            "{name} has not recovered ({}); that is a failure, unless it needs the damaged data of {damaged}",
             self.crash_loops.describe(deployment, first).unwrap_or(said[first].clone())
         );
         Some((BESIDE_DAMAGE, why))
@@ -444,17 +458,17 @@ impl ActiveRun<'_> {
         self.tell(failed.note(None, format!("not every node has recovered: {}", who.join("; "))));
     }
 
-    /// Restarts those of these nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
+    /// Restarts the nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
     /// exiting, which is as correct, and leaves the restart to an operator too.
-    async fn restart_excused(&self, waiting: &[usize]) {
+    async fn restart_excused(&self) {
         let deployment = &self.deployment;
         let may_stop =
-            |node: &&usize| deployment.excuses.is_for_data(**node) && deployment.running(**node) > 0;
-        for &node in waiting.iter().filter(may_stop).filter(|_| !self.found) {
+            |node: &usize| deployment.excuses.is_for_data(*node) && deployment.running(*node) > 0;
+        for node in (0..deployment.nodes.len()).filter(may_stop).filter(|_| !self.found) {
             let name = deployment.name(node);
             self.note(
                 "warning",
-                format!("restarting {name}, which does not serve after a fault of its disk or memory"),
+                format!("restarting {name}, which may have stopped serving after a fault of its disk or memory"),
             );
             // If this fails, the node does not recover, and the run says so.
             if deployment.kill(node).await.is_ok() {

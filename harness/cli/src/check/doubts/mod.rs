@@ -153,6 +153,14 @@ pub(super) fn settle(
         (true, &conventions::patterns),
         (true, &|history| collations::fitting(history, is_valid)),
         (by.model() == "priority-queue", &|history| collations::of_elements(history, true, is_valid)),
+        (
+            by.model() == "priority-queue" && history.len() >= HABIT_MIN && !is_of_jepsen(history),
+            &|history| {
+                let pool = By::find(Some("unordered-queue"), None, Value::Nil).ok()?;
+                let is_pool = || case.run(&pool, history).is_ok_and(|it| it.valid == Valid::Yes);
+                selection::of_priorities(history, verdict, is_pool)
+            },
+        ),
         (by.model().starts_with("set"), &|history| collations::of_elements(history, false, is_valid)),
         (true, &|history| {
             collations::fitting(&with_upper_bounds(history).filter(|it| !is_valid(it))?, is_valid)

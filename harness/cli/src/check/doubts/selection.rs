@@ -5,13 +5,14 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use squall_checkers::Verdict;
 use squall_history::{History, Value};
 
-use super::Doubt;
 use super::collations::letters;
 use super::conventions::{Scan, is_ranged, scans, steps};
 use super::reads::{loosely, without};
 use super::refusals::ANSWERS_MIN;
+use super::{Doubt, without_effects};
 
 /// Texts of so many bytes are identifiers, which stores often keep in another form.
 const ID_MIN: usize = 32;
@@ -122,11 +123,17 @@ pub(super) fn by_other_rules(history: &History) -> Option<Doubt> {
 pub(super) fn unshown_order(history: &History) -> Option<Doubt> {
     let cut = || scans(history).filter(Scan::is_cut);
     let example = cut().nth(ANSWERS_MIN - 1)?;
-    let shows_order =
-        |scan: Scan<'_>| scan.ascending().len() > 1 || of_keys(&scan).iter().any(|it| it.is_plain);
-    (!scans(history).any(shows_order)).then_some(())?;
     let rows = history.ops().flat_map(|op| steps(&op)).filter(|step| !is_ranged(step.0));
     let keys = Vec::from_iter(BTreeSet::from_iter(rows.map(|step| step.1)));
+    // Two texts do not show whether numbers come before or after them.
+    let are_mixed =
+        |keys: &[&Value]| keys.windows(2).any(|two| two[0].as_str().is_some() != two[1].as_str().is_some());
+    let has_mixed = are_mixed(&keys);
+    let shows_order = |scan: Scan<'_>| {
+        let listed = scan.ascending();
+        listed.len() > 1 && (!has_mixed || are_mixed(&listed)) || of_keys(&scan).iter().any(|it| it.is_plain)
+    };
+    (!scans(history).any(shows_order)).then_some(())?;
     // The bytes of a number sort as it does only if there is one, and no sign.
     let are_plain = keys.windows(2).all(|two| is_plain(two[0], two[1]))
         && keys.iter().all(|key| key.as_int().is_none_or(|it| u8::try_from(it).is_ok()));
@@ -136,6 +143,33 @@ pub(super) fn unshown_order(history: &History) -> Option<Doubt> {
             "the history is invalid only by scans that reach their limit, such as #{}, and no scan shows the order of keys. If that is the order \
              of their bytes or numbers, pass --literal; if not, leave out scans with a limit",
             example.op.index
+        ),
+    })
+}
+
+/// A priority queue that only seems to return its elements out of order may compare them by rules of its own. `is_pool` tells whether the
+/// history is valid without any order.
+pub(super) fn of_priorities(
+    history: &History,
+    verdict: &Verdict,
+    is_pool: impl Fn() -> bool,
+) -> Option<Doubt> {
+    let ops = verdict.anomalies.iter().flat_map(|it| &it.operations).map(|&index| history.op(index as usize));
+    let elements = BTreeSet::from_iter(ops.flat_map(|op| [op.input, op.output]).filter(|it| !it.is_nil()));
+    let elements = Vec::from_iter(elements);
+    let is_open = |one: &Value, other: &Value| match one.as_list().zip(other.as_list()) {
+        Some((one, other)) => {
+            one.iter().zip(other).find(|it| it.0 != it.1).is_some_and(|it| !is_plain(it.0, it.1))
+        }
+        None => !is_plain(one, other),
+    };
+    let two = elements.windows(2).find(|two| is_open(two[0], two[1]))?;
+    is_pool().then(|| Doubt {
+        other: without_effects(history),
+        advice: format!(
+            "only the order of elements is wrong, and stores differ on that of {} and {}. If they should be compared by bytes or numbers, \
+             pass --literal; if not, record elements that are",
+            two[0], two[1]
         ),
     })
 }

@@ -782,3 +782,32 @@ fn a_conditional_put_may_store_null() {
         assert_eq!(of_calls(&calls, "--literal"), Ok(super::Valid::No));
     }
 }
+
+#[test]
+fn errors_stand_beside_counts_and_words_of_any_form() {
+    let forms = [
+        (json!("DELETE 1"), json!("DELETE 0")),
+        (json!({"command": "DELETE", "rowCount": 1}), json!({"command": "DELETE", "rowCount": 0})),
+        (json!({"acknowledged": true, "deletedCount": 1}), json!({"acknowledged": true, "deletedCount": 0})),
+        (json!("DELETED"), json!("NOT_FOUND")),
+        (json!([[5]]), json!([])),
+    ];
+    for (yes, no) in forms {
+        for (error, word) in [(json!(null), "null"), (json!(false), "false"), (json!(""), "")] {
+            let calls = |last: Json| {
+                json!([
+                    ["put", "a", 5, null],
+                    ["del", "a", null, yes],
+                    ["del", "a", null, no],
+                    ["put", "a", 6, null],
+                    ["del", "a", null, error],
+                    ["get", "a", null, last]
+                ])
+            };
+            let flags = format!("--status {word}=fail");
+            assert!(of_calls(&calls(json!(6)), "").is_err(), "{yes} {error}");
+            assert_eq!(of_calls(&calls(json!(6)), &flags), Ok(super::Valid::Yes), "{yes} {error}");
+            assert_ne!(of_calls(&calls(Json::Null), &flags), Ok(super::Valid::Yes), "{yes} {error}");
+        }
+    }
+}

@@ -68,7 +68,7 @@ fn deleted(count: i64) -> Value {
     Value::map(vec![("deleted".into(), count.into())])
 }
 
-fn count(answer: &Value) -> Option<i64> {
+pub(super) fn count(answer: &Value) -> Option<i64> {
     let text = count_in(answer).as_str()?;
     let tagged = || ["DELETE ", "UPDATE ", "INSERT 0 "].iter().find_map(|tag| text.strip_prefix(tag));
     let digits = if answer.as_map().is_some() { text } else { tagged()? };

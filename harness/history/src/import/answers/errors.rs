@@ -1,9 +1,14 @@
 //! `false` or null as the error of a function that says no in another way, as PHP's `PDO::exec` answers it beside its counts of rows.
 
-use super::{Functions, TAKE, delete_steps, steps, unclear};
+use std::cell::OnceCell;
+
+use rustc_hash::FxHashSet;
+
+use super::deletes::count_in;
+use super::{Functions, TAKE, counts, delete_steps, held, steps, took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::{is_conditional_put, is_exists, is_update};
-use crate::notation::Notation;
+use crate::notation::{Notation, USUAL};
 use crate::{History, Op, Outcome, Value};
 
 /// The forms that the answers of one function have.
@@ -13,6 +18,10 @@ struct Forms {
     has_false: bool,
     has_null: bool,
     has_zero: bool,
+    has_empty: bool,
+    /// A word for no, or a list without rows.
+    has_no: bool,
+    has_rows: bool,
     /// Other numbers, and texts.
     has_values: bool,
     /// Those of them that are not the count 1.
@@ -24,20 +33,31 @@ struct Forms {
 }
 
 impl Forms {
-    fn of<'a>(answers: impl Iterator<Item = &'a Value>) -> Self {
+    /// `is_written` tells the values of rows, which may look like anything.
+    fn of<'a>(answers: impl Iterator<Item = &'a Value>, is_written: &impl Fn(&Value) -> bool) -> Self {
         let mut forms = Forms::default();
         for answer in answers {
-            match answer {
+            let count = counts::count(answer).or_else(|| answer.as_map().and(count_in(answer).as_int()));
+            let count = count.filter(|_| !is_written(answer)).map(Value::Int);
+            match count.as_ref().unwrap_or(answer) {
                 Value::Bool(true) => forms.has_true = true,
                 Value::Bool(false) => forms.has_false = true,
                 Value::Nil => forms.has_null = true,
                 Value::Int(0) => forms.has_zero = true,
-                Value::List(_) | Value::Map(_) => {}
                 Value::Int(1) => forms.has_values = true,
+                _ if answer.as_str() == Some("") && !is_written(answer) => forms.has_empty = true,
+                _ if says_no(answer) && !is_written(answer) => forms.has_no = true,
+                Value::List(_) => forms.has_rows = true,
+                Value::Map(_) => {}
                 _ => (forms.has_values, forms.has_others) = (true, true),
             }
         }
         forms
+    }
+
+    /// Whether a word or an empty list says no, and something else yes.
+    fn are_spelled(self) -> bool {
+        self.has_no && (self.has_values || self.has_rows)
     }
 
     fn are_counts(self) -> bool {
@@ -48,12 +68,27 @@ impl Forms {
     fn can_spare(self, answer: &Value) -> bool {
         // Among old values, 0 is one more.
         let zero_is_no = self.has_zero && (!self.has_others || self.is_of_ranges);
-        if answer.is_nil() {
+        if self.are_spelled() {
+            answer.is_nil() || !self.has_true
+        } else if answer.is_nil() {
             (self.has_true || self.has_values) && (self.has_false || zero_is_no)
         } else {
             !self.has_true && self.has_values && (zero_is_no || self.has_null)
         }
     }
+}
+
+fn says_no(answer: &Value) -> bool {
+    answer.as_list() == Some(&[])
+        || answer.as_str().is_some_and(|it| took_effect(answer) == Some(false) || USUAL.says_absent(it))
+}
+
+/// Whether some row may have had a value. The set of all is only made when one is asked for.
+fn written_in<'a>(history: &'a History, notation: &'a Notation) -> impl Fn(&Value) -> bool {
+    let all = OnceCell::new();
+    let collect =
+        || FxHashSet::from_iter(held(history, &Functions::of(history), notation).into_iter().map(|it| it.1));
+    move |value| all.get_or_init(collect).contains(value)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -97,7 +132,7 @@ impl Kind {
         };
         let is_odd = match self {
             _ if !answer.is_nil() => true,
-            Kind::OfRows => !forms.has_others || forms.has_false,
+            Kind::OfRows => !forms.has_others || forms.has_false || forms.has_no,
             kind => kind == Kind::Read,
         };
         match notation.status_of(word) {
@@ -119,9 +154,12 @@ fn names_absence(notation: &Notation) -> bool {
 
 /// Gives these answers the status that the user has named for them, or notes that they may be errors.
 pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), ImportError> {
-    refuse_in_steps(history, notation)?;
-    let known = Functions::of(history);
+    let (known, is_written) = (Functions::of(history), written_in(history, notation));
     let (mut failed, mut unanswered, mut doubted) = (Vec::new(), Vec::new(), None);
+    if let Some((word, all)) = in_steps(history, notation, &is_written)? {
+        doubted = Some(("delete".to_owned(), word));
+        unanswered.extend(all.into_iter().take_while(|_| notation.doubts_refusals));
+    }
     for (id, f) in history.functions().iter().enumerate() {
         let Some(kind) = Kind::of(f, &known.0[id], notation) else { continue };
         if !known.has_own_answers(history, &[&known.0[id]]) {
@@ -133,18 +171,22 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         let forms = Forms {
             is_of_ranges: known.0[id] == "delete-range",
             has_told_misses: history.told.read_finds_none,
-            ..Forms::of(calls.clone().map(|op| op.output))
+            ..Forms::of(calls.clone().map(|op| op.output), &is_written)
         };
-        for (word, answer, is_there) in
-            [("false", Value::Bool(false), forms.has_false), ("null", Value::Nil, forms.has_null)]
-        {
-            let Some(is_doubtful) = kind.is_doubtful(forms, (word, &answer), notation).filter(|_| is_there)
+        let has_spare_empty = forms.has_empty && kind == Kind::OfRows && forms.can_spare(&Value::Nil);
+        for (word, answer, is_there) in [
+            ("false", Value::Bool(false), forms.has_false),
+            ("null", Value::Nil, forms.has_null),
+            ("", Value::str(""), has_spare_empty),
+        ] {
+            let like = if word.is_empty() { &Value::Nil } else { &answer };
+            let Some(is_doubtful) = kind.is_doubtful(forms, (word, like), notation).filter(|_| is_there)
             else {
                 continue;
             };
             let all = calls.clone().filter(|op| *op.output == answer).map(|op| op.index as usize);
             if is_doubtful {
-                doubted.get_or_insert_with(|| (f.to_string(), word));
+                doubted.get_or_insert_with(|| (f.to_string(), if word.is_empty() { "''" } else { word }));
                 unanswered.extend(all.take_while(|_| notation.doubts_refusals));
             } else if notation.status_of(word) == Some("fail") {
                 failed.extend(all.map(|index| (index, word)));
@@ -153,6 +195,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
             }
         }
     }
+    drop(is_written);
     history.clues.doubtful_refusal = doubted;
     for (index, word) in failed {
         history.set_error(index, word);
@@ -162,9 +205,14 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
     Ok(())
 }
 
-/// An error of one step leaves open what became of the others, so no status can settle it.
-fn refuse_in_steps(history: &History, notation: &Notation) -> Result<(), ImportError> {
-    let Some(txn) = history.function("txn") else { return Ok(()) };
+/// An error of one step leaves open what became of the others, so no status can settle it. Returns the answer that only may be an error,
+/// and its transactions.
+fn in_steps(
+    history: &History,
+    notation: &Notation,
+    is_written: &impl Fn(&Value) -> bool,
+) -> Result<Option<(&'static str, Vec<usize>)>, ImportError> {
+    let Some(txn) = history.function("txn") else { return Ok(None) };
     let all = || history.ops_of(|f| f == txn).filter(|op| op.outcome == Outcome::Ok);
     let reads_null = |op: &Op<'_>| steps(op.output).any(|it| matches!(it, ("r" | "read", [_, Value::Nil])));
     let is_error = names_absence(notation) && matches!(notation.status_of("null"), Some("fail" | "info"));
@@ -172,22 +220,26 @@ fn refuse_in_steps(history: &History, notation: &Notation) -> Result<(), ImportE
         let why = "a read answers null, which is an error. Record the transaction as `fail` or `info`, or leave the step out";
         return Err(unclear(&op, why));
     }
-    let forms = Forms::of(all().flat_map(|op| delete_steps(op.output).map(|it| it.1)));
+    let forms = Forms::of(all().flat_map(|op| delete_steps(op.output).map(|it| it.1)), is_written);
+    let mut doubted = None;
     let are_counts = forms.are_counts();
     for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)] {
         let may_be_error = match notation.status_of(word) {
             Some("fail" | "info") => are_counts || forms.can_spare(&answer),
             status => status.is_none() && are_counts,
         };
-        if let Some(op) =
-            all().take_while(|_| may_be_error).find(|op| delete_steps(op.output).any(|it| *it.1 == answer))
-        {
+        let answering = || all().filter(|op| delete_steps(op.output).any(|it| *it.1 == answer));
+        if let Some(op) = may_be_error.then(|| answering().next()).flatten() {
             let why = format!(
                 "other deletes say yes and no in other ways, so {word} may be an error. If so, record the transaction as `fail` or `info`; \
                  if not, pass --status {word}=ok or =not-found"
             );
             return Err(unclear(&op, &why));
         }
+        let is_odd = forms.are_spelled() || answer.is_nil() && forms.has_true && forms.has_false;
+        if is_odd && notation.status_of(word).is_none() && answering().next().is_some() {
+            doubted.get_or_insert_with(|| (word, Vec::from_iter(answering().map(|op| op.index as usize))));
+        }
     }
-    Ok(())
+    Ok(doubted)
 }

@@ -53,9 +53,10 @@ pub(super) fn settle(
         ignored::doubt(history, notation);
     }
     deletes::drop_ignored(history, notation);
+    // Once counts have become flags, their no looks like an error's `false`.
+    errors::settle(history, notation)?;
     counts::settle(history, notation);
     history.clues.vague_refusal = may_have_maps.then(|| declined::vague_refusal(history, notation)).flatten();
-    errors::settle(history, notation)?;
     cas::of_conditional_puts(history)?;
     if may_have_maps {
         wrappers::settle(history, &Functions::of(history), notation)?;

@@ -42,6 +42,7 @@ mod postgresql;
 mod power_loss;
 mod privacy;
 mod progress;
+mod recovery;
 mod replay;
 mod rotation;
 mod runs;
@@ -88,6 +89,7 @@ fn main() -> ExitCode {
             workers::tests(),
             platforms::tests(),
             sabotage::tests(),
+            recovery::tests(),
             services::tests(),
             suites::tests(),
             languages::tests(),

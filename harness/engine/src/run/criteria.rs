@@ -152,11 +152,14 @@ impl RecoveryCriteria {
         state.asked.extend(is_calm.then_some(node));
         let has_hung = has_timed_out || state.is_hanging(attempt.took);
         if is_ok && is_calm {
-            state.calm_successes = (state.calm_successes.0.saturating_add(1), state.calm_successes.1 + attempt.took);
+            state.calm_successes =
+                (state.calm_successes.0.saturating_add(1), state.calm_successes.1 + attempt.took);
         }
         let is_as_usual = is_refused && state.odds.get(&op.f).is_some_and(|it| it.is_usual(error));
         if is_calm || attempt.quiet_since.is_some() {
-            for peers in [Some(&mut state.peers), (!op.read_only).then_some(&mut state.writers)].into_iter().flatten() {
+            for peers in
+                [Some(&mut state.peers), (!op.read_only).then_some(&mut state.writers)].into_iter().flatten()
+            {
                 match is_ok {
                     true => peers.add_success(node, attempt.quiet_since),
                     false if is_as_usual || !must_serve => peers.excuse(node),
@@ -244,7 +247,8 @@ impl RecoveryCriteria {
     /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
     pub fn open_unmet(&self) -> bool {
         let State { known, open, tried, .. } = &mut *self.state();
-        let unmet = tried.difference(known).filter(|it| !matches!(it, Criterion::Node(_) | Criterion::Writer(_)));
+        let unmet =
+            tried.difference(known).filter(|it| !matches!(it, Criterion::Node(_) | Criterion::Writer(_)));
         open.extend(unmet.map(|criterion| (criterion.clone(), Misses::default())));
         !open.is_empty()
     }

@@ -202,7 +202,9 @@ impl ActiveRun<'_> {
 
     /// Whether the system has an excuse for these misses, and turns the operations away. A hang is no refusal.
     fn refuses_damaged_data(&self, missed: &[(Criterion, Misses)]) -> bool {
-        !missed.is_empty() && missed.iter().all(|(_, it)| 4 * it.hung <= it.count) && self.has_spoilt_majority()
+        !missed.is_empty()
+            && missed.iter().all(|(_, it)| 4 * it.hung <= it.count)
+            && self.has_spoilt_majority()
     }
 
     /// Whether half of the nodes that clients use have damaged data, so that even a correct system may refuse all work.
@@ -226,7 +228,8 @@ impl ActiveRun<'_> {
         }
         // The only node that serves may be one without a client, unless the nodes with clients owe answers themselves.
         let is_of_node = |it: &Criterion| matches!(it, Criterion::Node(_) | Criterion::Writer(_));
-        let moves_clients = self.spec.workers < self.client_nodes() && !missed.iter().any(|(it, _)| is_of_node(it));
+        let moves_clients =
+            self.spec.workers < self.client_nodes() && !missed.iter().any(|(it, _)| is_of_node(it));
         if let Some(met) = criteria.await_open() {
             self.restart_excused().await;
             load.resume(limit - first_part, &met, moves_clients).await?;
@@ -462,13 +465,14 @@ impl ActiveRun<'_> {
     /// exiting, which is as correct, and leaves the restart to an operator too.
     async fn restart_excused(&self) {
         let deployment = &self.deployment;
-        let may_stop =
-            |node: &usize| deployment.excuses.is_for_data(*node) && deployment.running(*node) > 0;
+        let may_stop = |node: &usize| deployment.excuses.is_for_data(*node) && deployment.running(*node) > 0;
         for node in (0..deployment.nodes.len()).filter(may_stop).filter(|_| !self.found) {
             let name = deployment.name(node);
             self.note(
                 "warning",
-                format!("restarting {name}, which may have stopped serving after a fault of its disk or memory"),
+                format!(
+                    "restarting {name}, which may have stopped serving after a fault of its disk or memory"
+                ),
             );
             // If this fails, the node does not recover, and the run says so.
             if deployment.kill(node).await.is_ok() {

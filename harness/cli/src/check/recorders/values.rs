@@ -723,12 +723,15 @@ fn only_answers_of_changes_may_show_a_collation() {
 
 #[test]
 fn a_priority_queue_may_have_its_own_order() {
-    let verdict = |first: &str, second: &str| {
-        let round = [("enqueue", first), ("enqueue", second), ("dequeue", first), ("dequeue", second)];
+    let verdict = |[first, second, third]: [&str; 3]| {
+        let added = [second, first, third].map(|it| ("enqueue", it));
+        let round = added.into_iter().chain([first, second, third].map(|it| ("dequeue", it)));
         let record = |(at, (f, value)): (i64, (&str, &str))| json!({"f": f, "value": value, "start": 2 * at, "end": 2 * at + 1});
-        let records = (0..40).zip(round.into_iter().cycle()).map(record).collect();
-        super::valid(&super::lines(records), "--model priority-queue")
+        super::valid(
+            &super::lines((0..42).zip(round.cycle()).map(record).collect()),
+            "--model priority-queue",
+        )
     };
-    assert!(verdict("job9", "job10").unwrap_err().contains("stores differ"));
-    assert_eq!(verdict("b", "a"), Ok(super::Valid::No));
+    assert!(verdict(["job9", "job10", "job11"]).unwrap_err().contains("stores differ"));
+    assert_eq!(verdict(["b", "a", "c"]), Ok(super::Valid::No));
 }

@@ -1,0 +1,25 @@
+"""Writes and reads, with a timeout that is shorter than squall's."""
+
+import squall
+
+
+def ask(node, request):
+    with node.socket(timeout=0.5) as server:
+        server.sendall(f"{request}\n".encode())
+        answer = server.recv(2)
+    if answer != b"ok":
+        raise squall.Fail("refused") if answer else squall.Info("closed")
+    squall.always("it has answered", True)
+
+
+@squall.operation(value=lambda draw: draw.unique)
+def add(node, op):
+    ask(node, op.value)
+
+
+@squall.operation(read_only=True)
+def ping(node, op):
+    ask(node, "ping")
+
+
+squall.main()

@@ -1,0 +1,105 @@
+//! What counts as a recovery if nodes depend on each other, refuse damaged data, or end by design.
+
+use squall_testing::Test;
+
+use crate::needs::python;
+use crate::support::{finish, run};
+
+const DAMAGE: &str =
+    "{at: 2s, fault: {bit-flip: {bounded: false, files: journal, bits: 20}}, on: db, for: 500ms}";
+
+struct Case {
+    name: &'static str,
+    /// The number of fronts. Without any, the clients use the database.
+    fronts: u32,
+    habit: &'static str,
+    step: &'static str,
+    code: i32,
+    words: &'static str,
+}
+
+const CASES: [Case; 6] = [
+    Case {
+        name: "restarts_a_database_that_only_others_find_stopped",
+        fronts: 1,
+        habit: "none",
+        step: "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}",
+        code: 0,
+        words: "restarting db",
+    },
+    Case {
+        name: "may_need_damaged_data",
+        fronts: 1,
+        habit: "none",
+        step: DAMAGE,
+        code: 2,
+        words: "damaged data of db",
+    },
+    Case {
+        name: "may_refuse_damaged_data",
+        fronts: 0,
+        habit: "none",
+        step: DAMAGE,
+        code: 0,
+        words: "are refused",
+    },
+    Case {
+        name: "may_not_hang_on_damaged_data",
+        fronts: 0,
+        habit: "hangs",
+        step: DAMAGE,
+        code: 2,
+        words: "a stall",
+    },
+    Case {
+        name: "doubts_a_writer_that_has_become_read_only",
+        fronts: 3,
+        habit: "read-only",
+        step: "{at: 2s, fault: kill, on: app2, for: 500ms}",
+        code: 2,
+        words: "every write on app2 fails",
+    },
+    Case {
+        name: "doubts_exits_that_may_be_planned",
+        fronts: 1,
+        habit: "recycles",
+        step: "{at: 3s, fault: pause, on: db, for: 500ms}",
+        code: 2,
+        words: "by design",
+    },
+];
+
+pub fn tests() -> Vec<Test> {
+    let test = |case: &'static Case| Test::new(&format!("recovery_{}", case.name), move || judge(case));
+    // Each takes about five processor seconds, so the gate has only the first.
+    let all = CASES.iter().map(|case| test(case).needs(python)).enumerate();
+    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).collect()
+}
+
+fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
+    let command =
+        |part: &str| format!("command: [python3, '{{dir}}/shop.py', {part}, '{{db.address}}', {habit}]");
+    let role = |part: &str, more: &str| {
+        format!("  {part}: {{{}, ports: {{client: 7000}}, restart: always, {more}}}\n", command(part))
+    };
+    let mut target = "name: shop\nclient: {command: [python3, client.py]}\nroles:\n".to_owned();
+    target += &role("db", &format!("ready: {{port: client}}, clients: {}", fronts == 0));
+    if fronts > 0 {
+        let ready = "ready: {http: /health, port: client}";
+        target += &role("app", &format!("{ready}, clients: true, count: {fronts}, depends_on: [db]"));
+    }
+    let campaign = format!(
+        "provider: simulated\nseed: 1\nrate: 20\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"
+    );
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    for (name, text) in [
+        ("shop.py", include_str!("shop.py")),
+        ("client.py", include_str!("client.py")),
+        ("target.yaml", &target),
+        ("campaign.yaml", &campaign),
+    ] {
+        std::fs::write(folder.path().join(name), text).expect("it can be written");
+    }
+    let done = finish(run(&folder.path().join("store"), &[]).arg(folder.path().join("campaign.yaml")));
+    assert!(done.code == Some(code) && done.stderr.contains(words), "{:?}\n{}", done.code, done.stderr);
+}

@@ -122,7 +122,9 @@ class Trial:
         if twist.named and re.search(twist.named, done.output):
             return "named"
         return (
-            "dormant" if twist.may_sleep and not is_hunt and self.was_spared() else "wrong"
+            "dormant"
+            if twist.may_sleep and not is_hunt and self.was_spared()
+            else "wrong"
         )
 
     def was_spared(self) -> bool:

@@ -291,6 +291,7 @@ TWISTS: dict[str, Twist] = {
                 "slow": "none",
                 "fault": "none",
                 "schedule": "none",
+                "amendment": "no",
                 "workload": "set register counter",
             },
             {"bug": "hangs", "in": "app", "when": "restarted"},

@@ -108,6 +108,10 @@ pub(crate) struct Told {
     pub read_omits: bool,
     /// Another function than `cas` has returned `ok: true`, so `ok: false` is not just its default.
     pub has_successes: bool,
+    /// A `cas` has answered a structure with a flag.
+    pub cas_has_parts: bool,
+    /// One has answered `false` by itself.
+    pub cas_is_false: bool,
     /// The `{}` of a read was taken for an answer without parts.
     pub has_empty_parts: bool,
     /// A map that stood for a value was read as the parts of an answer.
@@ -312,7 +316,9 @@ impl Replies {
             self.flags.set(self.flags.get().with(f, &parts));
         }
         self.tell(|told| {
-            told.has_flat_parts |= is_structure && matches!(meant(f), Some("read" | "delete" | "dequeue"))
+            told.has_flat_parts |= is_structure && matches!(meant(f), Some("read" | "delete" | "dequeue"));
+            told.cas_has_parts |= is_structure && meant(f) == Some("cas");
+            told.cas_is_false |= *output == Value::Bool(false) && meant(f) == Some("cas");
         });
         is_structure
     }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::odds::{Odds, names_a_refusal};
-use super::peers::Peers;
+use super::peers::{CONCLUSIVE, Peers, SUSPICIOUS};
 use super::silences::Silences;
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
@@ -29,8 +29,15 @@ pub(crate) enum Criterion {
     Answer(Arc<str>),
     /// A node serves, or has only the usual refusals. This is asked unless the nodes took turns before the first fault.
     Node(usize),
-    /// The same for its writes. This is asked only of one that keeps failing beside others that write.
-    Writer(usize),
+    /// A function succeeds on a node. This is asked only where it keeps failing while it succeeds on several others.
+    Function(usize, Arc<str>),
+}
+
+impl Criterion {
+    /// The node that owes it, unless the whole cluster does.
+    pub fn node(&self) -> Option<usize> {
+        if let Criterion::Node(node) | Criterion::Function(node, _) = self { Some(*node) } else { None }
+    }
 }
 
 /// The circumstances of an operation.
@@ -91,7 +98,9 @@ struct State {
     /// The number and the total time of those successes.
     calm_successes: (u32, Duration),
     peers: Peers,
-    writers: Peers,
+    peers_by_function: BTreeMap<Arc<str>, Peers>,
+    /// Whether a node that had served has failed before the first fault, as a primary does that steps down.
+    has_stepped_down: bool,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
     silences: Silences,
@@ -101,6 +110,15 @@ impl State {
     fn is_hanging(&self, took: Duration) -> bool {
         let (count, total) = self.calm_successes;
         took >= (total * 10).checked_div(count).unwrap_or_default().clamp(HANGING.0, HANGING.1)
+    }
+
+    /// The criteria of the nodes that keep failing, less likely than by `chance`, while several others serve.
+    fn failing(&self, chance: f64) -> Vec<Criterion> {
+        let functions = self
+            .peers_by_function
+            .iter()
+            .flat_map(|(f, peers)| peers.failing(chance).map(|node| Criterion::Function(node, f.clone())));
+        self.peers.failing(chance).map(Criterion::Node).chain(functions).collect()
     }
 }
 
@@ -150,26 +168,27 @@ impl RecoveryCriteria {
         };
         state.serving.extend((is_ok && is_calm).then_some(node));
         state.asked.extend(is_calm.then_some(node));
-        let has_hung = has_timed_out || state.is_hanging(attempt.took);
+        state.has_stepped_down |= is_calm && !is_ok && state.serving.contains(&node);
+        let names_timeout =
+            || ["timeout", "timed out"].iter().any(|it| error.to_ascii_lowercase().contains(it));
+        let has_hung = !is_ok && (has_timed_out || state.is_hanging(attempt.took) || names_timeout());
         if is_ok && is_calm {
             state.calm_successes =
                 (state.calm_successes.0.saturating_add(1), state.calm_successes.1 + attempt.took);
         }
         let is_as_usual = is_refused && state.odds.get(&op.f).is_some_and(|it| it.is_usual(error));
         if is_calm || attempt.quiet_since.is_some() {
-            for peers in
-                [Some(&mut state.peers), (!op.read_only).then_some(&mut state.writers)].into_iter().flatten()
-            {
+            for peers in [&mut state.peers, state.peers_by_function.entry(op.f.clone()).or_default()] {
                 match is_ok {
                     true => peers.add_success(node, attempt.quiet_since),
-                    false if is_as_usual || !must_serve => peers.excuse(node),
-                    false => peers.add_failure(node, has_hung),
+                    false if must_serve => peers.add_failure(node, has_hung),
+                    false => {}
                 }
             }
         }
         let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_as_usual)];
-        let of_writes = (!op.read_only).then_some((Criterion::Writer(node), is_ok || is_as_usual));
-        for (criterion, is_met) in general.into_iter().chain(of_operation).chain(of_writes) {
+        let of_function = state.all_met.as_ref().map(|_| (Criterion::Function(node, op.f.clone()), is_ok));
+        for (criterion, is_met) in general.into_iter().chain(of_operation).chain(of_function) {
             state.tried.extend((!is_met).then(|| criterion.clone()));
             let odds = state.odds.get(&op.f).filter(|_| matches!(criterion, Criterion::Answer(_)));
             // Such a refusal proves nothing either way: the requests that the system accepts may all hang.
@@ -184,8 +203,8 @@ impl RecoveryCriteria {
                 misses.timeouts += u32::from(has_timed_out);
                 misses.hung += u32::from(has_hung);
                 misses.declined += u32::from(is_declined);
-                let is_refused =
-                    is_refused || may_be_refused || odds.is_some() && is_declined && keeps_connection;
+                let is_own = odds.is_some() || op.on == OWN && matches!(criterion, Criterion::Node(_));
+                let is_refused = is_refused || may_be_refused || is_own && is_declined && keeps_connection;
                 misses.refused += u32::from(is_refused);
                 misses.usual = if is_usual { misses.usual + 1 } else { 0 };
                 misses.is_recent = !(is_usual && odds.is_some_and(|it| it.is_exhausted(misses.usual)));
@@ -204,8 +223,11 @@ impl RecoveryCriteria {
 
     /// The functions of a client program that have yet to succeed again, or to show that they do so steadily.
     pub fn open_functions(&self) -> Vec<Arc<str>> {
-        let function = |it: &Criterion| if let Criterion::Answer(f) = it { Some(f.clone()) } else { None };
         let state = self.state();
+        let function = |it: &Criterion| match it {
+            Criterion::Answer(f) | Criterion::Function(_, f) if state.odds.contains_key(f) => Some(f.clone()),
+            _ => None,
+        };
         state.open.keys().filter_map(function).chain(state.silences.owed().cloned()).collect()
     }
 
@@ -221,34 +243,40 @@ impl RecoveryCriteria {
     /// Decides what is due after the main phase: after faults everything, and otherwise what failed last. Clients connect
     /// to `nodes` nodes, of which those that `must_serve` rejects owe nothing.
     pub fn settle(&self, was_harmed: bool, nodes: usize, must_serve: impl Fn(usize) -> bool) {
-        let State { known, open, serving, asked, .. } = &mut *self.state();
-        // With fewer clients than nodes, two that serve show that there is no single primary.
-        let all_serve = serving.len() == nodes || serving.len() > 1 && serving == asked;
+        let State { known, open, serving, asked, peers, has_stepped_down, .. } = &mut *self.state();
+        // With fewer clients than nodes, a single primary may be among the others.
+        let all_serve =
+            serving.len() == nodes && !*has_stepped_down || serving == asked && peers.serve_together();
         if was_harmed {
             open.extend(known.iter().map(|criterion| (criterion.clone(), Misses::default())));
         }
         open.retain(|criterion, _| match criterion {
             Criterion::Node(node) => all_serve && serving.contains(node) && must_serve(*node),
-            Criterion::Writer(_) => false,
             _ => true,
         });
     }
 
     /// Opens the criteria of the nodes that keep failing while several others serve, and returns whether there are any.
     pub fn open_failing(&self, must_serve: impl Fn(usize) -> bool) -> bool {
-        let State { open, peers, writers, .. } = &mut *self.state();
-        let nodes = BTreeSet::from_iter(peers.failing().filter(|&node| must_serve(node)));
-        let writers = writers.failing().filter(|node| must_serve(*node) && !nodes.contains(node));
-        let all = nodes.iter().copied().map(Criterion::Node).chain(writers.map(Criterion::Writer));
-        open.extend(all.map(|criterion| (criterion, Misses::default())));
-        !open.is_empty()
+        let state = &mut *self.state();
+        let owed = state.failing(SUSPICIOUS).into_iter().filter(|it| it.node().is_some_and(&must_serve));
+        state.open.extend(owed.map(|criterion| (criterion, Misses::default())));
+        !state.open.is_empty()
+    }
+
+    /// Keeps those of these misses that are no chance. Those of a node stand for its functions.
+    pub fn retain_failing(&self, missed: &mut Vec<(Criterion, Misses)>) {
+        let failing = self.state().failing(CONCLUSIVE);
+        missed.retain(|(it, _)| failing.contains(it));
+        missed.sort_by_key(|(it, _)| it.node());
+        missed
+            .dedup_by(|next, first| matches!(first.0, Criterion::Node(node) if next.0.node() == Some(node)));
     }
 
     /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
     pub fn open_unmet(&self) -> bool {
         let State { known, open, tried, .. } = &mut *self.state();
-        let unmet =
-            tried.difference(known).filter(|it| !matches!(it, Criterion::Node(_) | Criterion::Writer(_)));
+        let unmet = tried.difference(known).filter(|it| it.node().is_none());
         open.extend(unmet.map(|criterion| (criterion.clone(), Misses::default())));
         !open.is_empty()
     }
@@ -278,7 +306,8 @@ mod tests {
     /// one that closes the connection, `?` for info, or `~` for one after a long wait.
     fn play(criteria: &RecoveryCriteria, words: &str, is_calm: bool) {
         for word in words.split_whitespace().map(str::as_bytes) {
-            let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
+            let mut op =
+                Operation::new(&if word[0] == b'r' { "read" } else { "f" }.into(), Value::Nil, Value::Nil);
             (op.read_only, op.on) =
                 (b"rl".contains(&word[0]), if b"ol".contains(&word[0]) { OWN } else { "set" });
             let completion = match word[2] {
@@ -341,7 +370,9 @@ mod tests {
 
     #[test]
     fn nodes_owe_answers_although_others_have_no_client() {
-        for (calm, owes) in [("w0+ w1+", true), ("w1+", false), ("w0+ w1+ w2?", false)] {
+        for (calm, owes) in
+            [("w0+ w1+ w0+ w1+ w0+", true), ("w0+ w0+ w1+ w1+", false), ("w0+ w1+ w0+ w1+ w0+ w2?", false)]
+        {
             let criteria = RecoveryCriteria::default();
             play(&criteria, calm, true);
             criteria.settle(true, 3, |_| true);
@@ -354,9 +385,9 @@ mod tests {
     #[test]
     fn a_node_that_keeps_failing_beside_several_that_serve_is_no_standby() {
         let rows = [
-            ("w2~ w2~", "w2~", Some(Criterion::Node(2))),
-            ("w1- r1+ w1-", "r1+ w1-", Some(Criterion::Writer(1))),
-            ("w1- r1+ w1-", "w1- w1+", None),
+            ("w2~ w0+ w2~", "w2~", Some(Criterion::Node(2))),
+            ("w1- w0+ r1+ w1-", "r1+ w1-", Some(Criterion::Function(1, "f".into()))),
+            ("w1- w0+ r1+ w1-", "w1- w1+", None),
         ];
         for (before, after, expected) in rows {
             let criteria = played(&format!("w0+ w1+ w0+ w1+ w0+ {before}"), "");
@@ -364,7 +395,9 @@ mod tests {
             assert!(criteria.missed().is_empty() && criteria.open_failing(|_| true), "{before}");
             criteria.await_open();
             play(&criteria, after, false);
-            assert_eq!(criteria.missed().pop().map(|it| it.0), expected);
+            let mut missed = criteria.missed();
+            criteria.retain_failing(&mut missed);
+            assert_eq!(missed.pop().map(|it| it.0), expected);
         }
     }
 
@@ -420,6 +453,7 @@ mod tests {
     #[test]
     fn standbys_refusals_and_later_misses_are_no_stall() {
         assert_eq!(missed("w0+ w1?", "w0? w1+"), None, "the primary has changed");
+        assert_eq!(missed("w0+ w0- w1+", "w0? w1+"), None, "it had changed before the first fault");
         assert_eq!(missed("w0+ r1+", "w0+ w1- r1+"), None, "a replica refuses only writes");
         assert_eq!(missed("o0+ o0- r0+", &always("o0-")), None, "sold out");
         assert_eq!(missed("w0+ w1+", "w0+ w0? w1+"), None);

@@ -91,7 +91,8 @@ impl ActiveRun<'_> {
         let (mut failing, mut unsteady) = (Vec::new(), Vec::new());
         if is_open && criteria.open_failing(|node| deployment.must_serve(node)) {
             failing = self.wait_for_workload(load).await?;
-            failing.retain(|(_, it)| it.count > 1 && !deployment.stop.is_stopped());
+            criteria.retain_failing(&mut failing);
+            failing.retain(|_| !deployment.stop.is_stopped());
             self.trouble()?;
             served = Some(Instant::now());
         }
@@ -227,9 +228,8 @@ impl ActiveRun<'_> {
             return Ok(missed);
         }
         // The only node that serves may be one without a client, unless the nodes with clients owe answers themselves.
-        let is_of_node = |it: &Criterion| matches!(it, Criterion::Node(_) | Criterion::Writer(_));
         let moves_clients =
-            self.spec.workers < self.client_nodes() && !missed.iter().any(|(it, _)| is_of_node(it));
+            self.spec.workers < self.client_nodes() && missed.iter().all(|(it, _)| it.node().is_none());
         if let Some(met) = criteria.await_open() {
             self.restart_excused().await;
             load.resume(limit - first_part, &met, moves_clients).await?;
@@ -289,7 +289,7 @@ impl ActiveRun<'_> {
             Criterion::Succeed => ("no-progress", "no operation succeeds".to_owned()),
             Criterion::Write => ("no-writes", "only reads succeed".to_owned()),
             Criterion::Answer(f) => ("unanswered-operation", format!("`{f}` gets no answer")),
-            Criterion::Node(node) | Criterion::Writer(node) => {
+            Criterion::Node(node) | Criterion::Function(node, _) => {
                 ("silent-node", format!("{} serves no operation", self.deployment.name(*node)))
             }
         };
@@ -319,9 +319,9 @@ impl ActiveRun<'_> {
                     let what = format!("operation on {}", self.deployment.name(*node));
                     self.note_undecided(Some(cause), why(&what, misses))
                 }
-                Criterion::Writer(node) => {
-                    let what = format!("write on {}", self.deployment.name(*node));
-                    self.note_undecided(Some(cause), why(&what, misses))
+                Criterion::Function(node, f) => {
+                    let what = format!("`{f}` on {}", self.deployment.name(*node));
+                    self.note_undecided(Some(&format!("{cause}/{f}")), why(&what, misses))
                 }
                 Criterion::Succeed | Criterion::Node(_) => {
                     self.note_undecided(Some(cause), why("operation", misses))
@@ -432,8 +432,8 @@ impl ActiveRun<'_> {
         let name = deployment.name(first);
         if waiting.iter().all(|&node| self.crash_loops.may_be_planned(node)) {
             let why = format!(
-                "a program on {name} keeps ending with exit code 0 after a while; if it does so by design, let `warm_up` last \
-                 until it has ended once"
+                "a program on {name} keeps ending with exit code 0; if it does so by design, let `warm_up` last \
+                 until it has ended as soon without a fault"
             );
             return Some((PLANNED_EXITS, why));
         }

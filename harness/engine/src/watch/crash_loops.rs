@@ -36,15 +36,15 @@ impl CrashLoops {
     }
 
     /// Notes that a program of this node has failed and will be restarted. The node's `previous` exit, for any reason, was
-    /// so long ago.
-    pub fn failed(&self, node: usize, program: &str, exit: Exit, previous: Duration) {
+    /// so long ago. `has_ended_calmly` says that it has also ended before the first fault.
+    pub fn failed(&self, node: usize, program: &str, exit: Exit, previous: Duration, has_ended_calmly: bool) {
         let period = (previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
         let (program, may_be_planned) =
-            (program.to_owned(), exit == Exit::Code(0) && previous >= PLANNED_LIFE_MIN);
+            (program.to_owned(), exit == Exit::Code(0) && (has_ended_calmly || previous >= PLANNED_LIFE_MIN));
         self.failures().insert(node, Failure { at: Instant::now(), period, may_be_planned, program, exit });
     }
 
-    /// Whether a node is in a loop in which its program runs for a while, and then ends without an error.
+    /// Whether a node is in a loop that may be by design.
     pub fn may_be_planned(&self, node: usize) -> bool {
         self.failures().get(&node).is_some_and(|it| it.may_be_planned && it.at.elapsed() < it.period)
     }

@@ -58,7 +58,8 @@ impl Watched {
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
-        let mut is_server = has_ports;
+        // The shortest time between the exits of a server before the first fault.
+        let mut calm_life: Option<Duration> = None;
         let (mut last_exit, mut output) = (Instant::now(), LastWords::default());
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
@@ -128,12 +129,15 @@ impl Watched {
             let delay = if serves { watchdog } else { by_role };
             if let Some(after) = delay.filter(|_| !event.expected) {
                 // A job may end again and again, and so may a server that has done so without any fault.
-                is_server &= !serves || deployment.was_harmed();
-                let failed = is_server || Restart::OnFailure.after(event.exit).is_some();
+                if serves && !deployment.was_harmed() {
+                    calm_life = Some(calm_life.map_or(previous, |life| life.min(previous)));
+                }
+                let is_early = has_ports && calm_life.is_none_or(|life| previous < life / 2);
+                let failed = is_early || Restart::OnFailure.after(event.exit).is_some();
                 if is_twin {
                     twins.note_restart(index);
                 } else if serves && failed {
-                    crash_loops.failed(index, &event.program, event.exit, previous);
+                    crash_loops.failed(index, &event.program, event.exit, previous, calm_life.is_some());
                 }
                 if serves && by_role.is_some() && (failed || has_ports) && !is_told {
                     let (program, name) = (&event.program, node.name());

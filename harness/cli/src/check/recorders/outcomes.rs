@@ -811,3 +811,31 @@ fn errors_stand_beside_counts_and_words_of_any_form() {
         }
     }
 }
+
+#[test]
+fn errors_stand_beside_codes_flags_in_structures_and_documents() {
+    let verdict = |f: &str, input: Json, [yes, no, error]: [Json; 3], flags: &str| {
+        let calls = json!([
+            ["put", "a", {"n": 5}, null],
+            [f, "a", input, yes],
+            [f, "a", input, no],
+            ["put", "a", {"n": 5}, null],
+            [f, "a", input, error],
+            ["get", "a", null, {"n": 5}]
+        ]);
+        of_calls(&calls, flags)
+    };
+    let (codes, swap) = ("--status 200=ok --status 404=not-found", || json!([{"n": 5}, {"n": 6}]));
+    for asked in [
+        verdict("del", Json::Null, [json!(200), json!(404), Json::Null], codes),
+        verdict("cas", swap(), [json!({"success": true}), json!({"success": false}), json!(false)], ""),
+        verdict("cas", swap(), [json!(1), json!(0), json!("False")], ""),
+    ] {
+        assert!(asked.as_ref().is_err_and(|why| why.contains("may be an error")), "{asked:?}");
+    }
+    let answers = [json!({"n": 5}), json!(false), Json::Null];
+    assert_eq!(
+        verdict("getdel", Json::Null, answers, "--absent false --status null=info"),
+        Ok(super::Valid::Yes)
+    );
+}

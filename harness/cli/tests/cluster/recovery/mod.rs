@@ -57,7 +57,7 @@ const CASES: [Case; 6] = [
         habit: "read-only",
         step: "{at: 2s, fault: kill, on: app2, for: 500ms}",
         code: 2,
-        words: "every write on app2 fails",
+        words: "every `add` on app2 fails",
     },
     Case {
         name: "doubts_exits_that_may_be_planned",

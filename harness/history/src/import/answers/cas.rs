@@ -240,8 +240,13 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     if possible.contains(&Reading::Found) && is_exchange(first) {
         return Ok(Some(Reading::Found));
     }
-    let fitting: Vec<Reading> =
-        possible.iter().copied().filter(|reading| !contradicts(history, known, *reading)).collect();
+    // Nothing contradicts a reading in which no call succeeds, so that is no evidence for it.
+    let is_idle =
+        |reading: Reading| answered(history, known).all(|op| !matches!(reading.of(&op), Became::Done));
+    let fits = |&reading: &Reading| {
+        !(reading == Reading::Found && is_idle(reading) || contradicts(history, known, reading))
+    };
+    let fitting: Vec<Reading> = possible.iter().copied().filter(fits).collect();
     let left = if fitting.is_empty() { possible } else { fitting };
     let differing = answered(history, known).find(|op| left.iter().any(|r| r.of(op) != left[0].of(op)));
     let Some(differing) = differing else { return Ok(Some(left[0])) };

@@ -8,7 +8,7 @@ use super::deletes::count_in;
 use super::{Functions, TAKE, counts, delete_steps, held, steps, took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::{is_conditional_put, is_exists, is_update};
-use crate::notation::{Notation, USUAL};
+use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
 use crate::{History, Op, Outcome, Value};
 
 /// The forms that the answers of one function have.
@@ -30,15 +30,23 @@ struct Forms {
     is_of_ranges: bool,
     /// Some nulls stand for a flag or an error that has said "no row".
     has_told_misses: bool,
+    /// Some answers were structures with a flag, and others a bare `false`.
+    has_two_falses: bool,
 }
 
 impl Forms {
     /// `is_written` tells the values of rows, which may look like anything.
-    fn of<'a>(answers: impl Iterator<Item = &'a Value>, is_written: &impl Fn(&Value) -> bool) -> Self {
+    fn of<'a>(
+        answers: impl Iterator<Item = &'a Value>,
+        notation: &Notation,
+        is_written: &impl Fn(&Value) -> bool,
+    ) -> Self {
         let mut forms = Forms::default();
         for answer in answers {
             let count = counts::count(answer).or_else(|| answer.as_map().and(count_in(answer).as_int()));
             let count = count.filter(|_| !is_written(answer)).map(Value::Int);
+            let status =
+                || notation.has_statuses().then(|| notation.status_of(&answer.as_map_key())).flatten();
             match count.as_ref().unwrap_or(answer) {
                 Value::Bool(true) => forms.has_true = true,
                 Value::Bool(false) => forms.has_false = true,
@@ -46,9 +54,14 @@ impl Forms {
                 Value::Int(0) => forms.has_zero = true,
                 Value::Int(1) => forms.has_values = true,
                 _ if answer.as_str() == Some("") && !is_written(answer) => forms.has_empty = true,
-                _ if says_no(answer) && !is_written(answer) => forms.has_no = true,
+                _ if (says_no(answer) || matches!(status(), Some(NOT_FOUND | MISMATCH)))
+                    && !is_written(answer) =>
+                {
+                    forms.has_no = true
+                }
                 Value::List(_) => forms.has_rows = true,
-                Value::Map(_) => {}
+                // The reader makes maps of flags and errors too.
+                Value::Map(_) if !is_written(answer) => {}
                 _ => (forms.has_values, forms.has_others) = (true, true),
             }
         }
@@ -142,7 +155,7 @@ impl Kind {
                     .then_some(true)
             }
             Some(_) => None,
-            None => (is_spare && is_odd).then_some(true),
+            None => (is_spare && is_odd || forms.has_two_falses && !answer.is_nil()).then_some(true),
         }
     }
 }
@@ -171,9 +184,21 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         let forms = Forms {
             is_of_ranges: known.0[id] == "delete-range",
             has_told_misses: history.told.read_finds_none,
-            ..Forms::of(calls.clone().map(|op| op.output), &is_written)
+            has_two_falses: kind == Kind::Cas && history.told.cas_has_parts && history.told.cas_is_false,
+            ..Forms::of(calls.clone().map(|op| op.output), notation, &is_written)
         };
         let has_spare_empty = forms.has_empty && kind == Kind::OfRows && forms.can_spare(&Value::Nil);
+        // Python writes this into tables.
+        let spelled = Value::str("False");
+        let has_spelled = forms.has_no
+            && forms.are_counts()
+            && notation.status_of("False").is_none()
+            && calls.clone().any(|op| *op.output == spelled);
+        if has_spelled {
+            doubted.get_or_insert_with(|| (f.to_string(), "False"));
+            let all = calls.clone().filter(|op| notation.doubts_refusals && *op.output == spelled);
+            unanswered.extend(all.map(|op| op.index as usize));
+        }
         for (word, answer, is_there) in [
             ("false", Value::Bool(false), forms.has_false),
             ("null", Value::Nil, forms.has_null),
@@ -220,7 +245,7 @@ fn in_steps(
         let why = "a read answers null, which is an error. Record the transaction as `fail` or `info`, or leave the step out";
         return Err(unclear(&op, why));
     }
-    let forms = Forms::of(all().flat_map(|op| delete_steps(op.output).map(|it| it.1)), is_written);
+    let forms = Forms::of(all().flat_map(|op| delete_steps(op.output).map(|it| it.1)), notation, is_written);
     let mut doubted = None;
     let are_counts = forms.are_counts();
     for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)] {
@@ -237,7 +262,12 @@ fn in_steps(
             return Err(unclear(&op, &why));
         }
         let is_odd = forms.are_spelled() || answer.is_nil() && forms.has_true && forms.has_false;
-        if is_odd && notation.status_of(word).is_none() && answering().next().is_some() {
+        // Where it is the only way to say no, its status may be meant for another function.
+        let is_doubtful = match notation.status_of(word) {
+            Some("fail" | "info") => (forms.has_true || forms.has_values) && !notation.renames_outcomes(),
+            status => status.is_none() && is_odd,
+        };
+        if is_doubtful && answering().next().is_some() {
             doubted.get_or_insert_with(|| (word, Vec::from_iter(answering().map(|op| op.index as usize))));
         }
     }

@@ -108,10 +108,8 @@ pub(crate) struct Told {
     pub read_omits: bool,
     /// Another function than `cas` has returned `ok: true`, so `ok: false` is not just its default.
     pub has_successes: bool,
-    /// A `cas` has answered a structure with a flag.
-    pub cas_has_parts: bool,
-    /// One has answered `false` by itself.
-    pub cas_is_false: bool,
+    /// How many calls of `cas` have said no by a flag in a structure.
+    pub flagged_mismatches: usize,
     /// The `{}` of a read was taken for an answer without parts.
     pub has_empty_parts: bool,
     /// A map that stood for a value was read as the parts of an answer.
@@ -316,9 +314,7 @@ impl Replies {
             self.flags.set(self.flags.get().with(f, &parts));
         }
         self.tell(|told| {
-            told.has_flat_parts |= is_structure && matches!(meant(f), Some("read" | "delete" | "dequeue"));
-            told.cas_has_parts |= is_structure && meant(f) == Some("cas");
-            told.cas_is_false |= *output == Value::Bool(false) && meant(f) == Some("cas");
+            told.has_flat_parts |= is_structure && matches!(meant(f), Some("read" | "delete" | "dequeue"))
         });
         is_structure
     }
@@ -436,7 +432,10 @@ impl Replies {
             // Beside a flag of its own, `ok` is about the request.
             (_, Some(true)) if meant(f) == Some("cas") && value.as_bool().is_some() => Some(value),
             (_, Some(false)) if meant(f) == Some("cas") && has_value => Some(mismatch_with(value)),
-            (_, Some(matched)) if meant(f) == Some("cas") => Some(Value::Bool(matched)),
+            (_, Some(matched)) if meant(f) == Some("cas") => {
+                self.tell(|told| told.flagged_mismatches += usize::from(!matched));
+                Some(Value::Bool(matched))
+            }
             (_, Some(false))
                 if is_update(f) && matches!(self.notation.status_of("false"), Some("info" | "fail")) =>
             {

@@ -91,16 +91,12 @@ struct State {
     open: BTreeMap<Criterion, Misses>,
     /// The criteria that some operation has missed.
     tried: BTreeSet<Criterion>,
-    /// The nodes on which an operation succeeded before the first fault.
-    serving: BTreeSet<usize>,
-    /// Those to which one was addressed.
+    /// The nodes to which an operation was addressed before the first fault.
     asked: BTreeSet<usize>,
-    /// The number and the total time of those successes.
+    /// The number and the total time of the successes among those.
     calm_successes: (u32, Duration),
     peers: Peers,
     peers_by_function: BTreeMap<Arc<str>, Peers>,
-    /// Whether a node that had served has failed before the first fault, as a primary does that steps down.
-    has_stepped_down: bool,
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
     silences: Silences,
@@ -166,9 +162,7 @@ impl RecoveryCriteria {
             }
             _ => (!op.read_only).then_some((Criterion::Write, is_ok)),
         };
-        state.serving.extend((is_ok && is_calm).then_some(node));
         state.asked.extend(is_calm.then_some(node));
-        state.has_stepped_down |= is_calm && !is_ok && state.serving.contains(&node);
         let names_timeout =
             || ["timeout", "timed out"].iter().any(|it| error.to_ascii_lowercase().contains(it));
         let has_hung = !is_ok && (has_timed_out || state.is_hanging(attempt.took) || names_timeout());
@@ -180,8 +174,8 @@ impl RecoveryCriteria {
         if is_calm || attempt.quiet_since.is_some() {
             for peers in [&mut state.peers, state.peers_by_function.entry(op.f.clone()).or_default()] {
                 match is_ok {
-                    true => peers.add_success(node, attempt.quiet_since),
-                    false if must_serve => peers.add_failure(node, has_hung),
+                    true => peers.add_success(attempt),
+                    false if must_serve => peers.add_failure(attempt),
                     false => {}
                 }
             }
@@ -243,10 +237,9 @@ impl RecoveryCriteria {
     /// Decides what is due after the main phase: after faults everything, and otherwise what failed last. Clients connect
     /// to `nodes` nodes, of which those that `must_serve` rejects owe nothing.
     pub fn settle(&self, was_harmed: bool, nodes: usize, must_serve: impl Fn(usize) -> bool) {
-        let State { known, open, serving, asked, peers, has_stepped_down, .. } = &mut *self.state();
-        // With fewer clients than nodes, a single primary may be among the others.
-        let all_serve =
-            serving.len() == nodes && !*has_stepped_down || serving == asked && peers.serve_together();
+        let State { known, open, asked, peers, .. } = &mut *self.state();
+        let serving = peers.served_calmly();
+        let all_serve = serving == asked && (nodes == 1 || peers.serve_together());
         if was_harmed {
             open.extend(known.iter().map(|criterion| (criterion.clone(), Misses::default())));
         }
@@ -302,8 +295,10 @@ mod tests {
 
     use super::*;
 
+    static START: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
+
     /// A word is an operation (`r`ead, `w`rite, `o`wn or own `l`ookup), its node, and `+` for ok, `-` for fail, `!` for
-    /// one that closes the connection, `?` for info, or `~` for one after a long wait.
+    /// one that closes the connection, or `?` for info.
     fn play(criteria: &RecoveryCriteria, words: &str, is_calm: bool) {
         for word in words.split_whitespace().map(str::as_bytes) {
             let mut op =
@@ -320,9 +315,9 @@ mod tests {
                 node: usize::from(word[1] - b'0'),
                 is_calm,
                 began_calmly: is_calm,
-                quiet_since: None,
+                quiet_since: Some(*START),
                 may_be_stale: false,
-                took: if word[2] == b'~' { HANGING.0 } else { Duration::ZERO },
+                took: Duration::ZERO,
                 must_serve: true,
                 keeps_connection: word[2] == b'-',
             };
@@ -371,7 +366,7 @@ mod tests {
     #[test]
     fn nodes_owe_answers_although_others_have_no_client() {
         for (calm, owes) in
-            [("w0+ w1+ w0+ w1+ w0+", true), ("w0+ w0+ w1+ w1+", false), ("w0+ w1+ w0+ w1+ w0+ w2?", false)]
+            [("w0+ w1+ w0+ w1+ w0+", true), ("w0+ w1+ w0-", false), ("w0+ w1+ w0+ w1+ w0+ w2?", false)]
         {
             let criteria = RecoveryCriteria::default();
             play(&criteria, calm, true);
@@ -385,7 +380,7 @@ mod tests {
     #[test]
     fn a_node_that_keeps_failing_beside_several_that_serve_is_no_standby() {
         let rows = [
-            ("w2~ w0+ w2~", "w2~", Some(Criterion::Node(2))),
+            ("w2? w0+ w2?", "w2?", Some(Criterion::Node(2))),
             ("w1- w0+ r1+ w1-", "r1+ w1-", Some(Criterion::Function(1, "f".into()))),
             ("w1- w0+ r1+ w1-", "w1- w1+", None),
         ];

@@ -4,12 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use super::criteria::Attempt;
+
 /// If successes change their node so often without a fault in between, no change of the primary explains it.
 const SWITCHES_MIN: u32 = 4;
 /// However well the others do, an operation may fail this often by chance.
 const FAILING_SHARE_MIN: f64 = 0.1;
 /// Failures that chance explains more rarely than this are worth a closer look.
-pub(super) const SUSPICIOUS: f64 = 0.02;
+pub(super) const SUSPICIOUS: f64 = 0.15;
 /// And these are no chance.
 pub(super) const CONCLUSIVE: f64 = 0.002;
 
@@ -23,7 +25,6 @@ struct Counts {
 #[derive(Debug)]
 struct Streak {
     length: u32,
-    has_hung: bool,
     /// What all nodes had done before it.
     before: Counts,
 }
@@ -34,46 +35,52 @@ pub(super) struct Peers {
     /// The node of the last success, and since when there was no fault.
     last: Option<(usize, Option<Instant>)>,
     switches: u32,
-    /// The nodes that have had a success.
-    served: BTreeSet<usize>,
+    /// The nodes that have had a success before the first fault.
+    served_calmly: BTreeSet<usize>,
+    /// Whether one of them has failed after that and before the first fault, as a primary does that steps down.
+    has_stepped_down: bool,
     all: Counts,
     streaks: BTreeMap<usize, Streak>,
 }
 
 impl Peers {
-    pub fn add_success(&mut self, node: usize, quiet_since: Option<Instant>) {
+    pub fn add_success(&mut self, Attempt { node, is_calm, quiet_since, .. }: Attempt) {
         match self.last.replace((node, quiet_since)) {
-            _ if self.serve_together() => {}
+            _ if self.switches >= SWITCHES_MIN => {}
             Some((before, since)) if since == quiet_since => self.switches += u32::from(before != node),
             _ => self.switches = 0,
         }
         self.all.successes += 1;
-        self.served.insert(node);
+        self.served_calmly.extend(is_calm.then_some(node));
         self.streaks.remove(&node);
     }
 
-    pub fn add_failure(&mut self, node: usize, has_hung: bool) {
-        let streak = self.streaks.entry(node).or_insert(Streak { length: 0, has_hung, before: self.all });
-        (streak.length, streak.has_hung) = (streak.length + 1, streak.has_hung || has_hung);
+    pub fn add_failure(&mut self, Attempt { node, is_calm, .. }: Attempt) {
+        self.has_stepped_down |= is_calm && self.served_calmly.contains(&node);
+        self.streaks.entry(node).or_insert(Streak { length: 0, before: self.all }).length += 1;
         self.all.failures += 1;
     }
 
-    pub fn serve_together(&self) -> bool {
-        self.switches >= SWITCHES_MIN
+    pub fn served_calmly(&self) -> &BTreeSet<usize> {
+        &self.served_calmly
     }
 
-    /// The nodes whose failures are less likely than `chance`, given how the others have done meanwhile. One that has never served may be
-    /// a witness, unless it hangs.
+    pub fn serve_together(&self) -> bool {
+        self.switches >= SWITCHES_MIN || self.served_calmly.len() > 1 && !self.has_stepped_down
+    }
+
+    /// The nodes whose failures are less likely than `chance`, given how the others have done meanwhile. All that came before counts as
+    /// one more operation.
     pub fn failing(&self, chance: f64) -> impl Iterator<Item = usize> {
-        let is_failing = move |node: &usize, streak: &Streak| {
-            let successes = self.all.successes - streak.before.successes;
-            let failures = self.all.failures - streak.before.failures - u64::from(streak.length);
-            let share = if successes == 0 { 1.0 } else { failures as f64 / (successes + failures) as f64 };
-            share.max(FAILING_SHARE_MIN).powf(streak.length.into()) < chance
-                && (streak.has_hung || self.served.contains(node))
+        let is_failing = move |&Streak { length, before }: &Streak| {
+            let successes = self.all.successes - before.successes;
+            let failures = self.all.failures - before.failures - u64::from(length);
+            let earlier = before.failures as f64 / (before.successes + before.failures).max(1) as f64;
+            let share = (failures as f64 + earlier) / (successes + failures + 1) as f64;
+            share.max(FAILING_SHARE_MIN).powf(length.into()) < chance
         };
         let streaks = self.streaks.iter().take_while(|_| self.serve_together());
-        streaks.filter(move |(node, streak)| is_failing(node, streak)).map(|it| *it.0)
+        streaks.filter(move |(_, streak)| is_failing(streak)).map(|it| *it.0)
     }
 }
 
@@ -81,32 +88,34 @@ impl Peers {
 mod tests {
     use super::*;
 
-    /// A word is a node with `+` for a success, `-` for a failure or `~` for a hang. `|` is a fault.
+    /// A word is a node with `+` for a success or `-` for a failure. `|` is a fault.
     fn failing(words: &str) -> Vec<usize> {
-        let (mut peers, mut since) = (Peers::default(), Instant::now());
-        for word in words.split_whitespace().map(str::as_bytes) {
-            match word {
-                [node, b'+'] => peers.add_success(usize::from(node - b'0'), Some(since)),
-                [node, how] => peers.add_failure(usize::from(node - b'0'), *how == b'~'),
-                _ => since += std::time::Duration::from_secs(1),
+        let (mut peers, start) = (Peers::default(), Instant::now());
+        for (faults, part) in (0..).zip(words.split('|')) {
+            let quiet_since = Some(start + std::time::Duration::from_secs(faults));
+            for word in part.split_whitespace().map(str::as_bytes) {
+                let node = usize::from(word[0] - b'0');
+                let attempt = Attempt { node, is_calm: faults == 0, quiet_since, ..Attempt::default() };
+                if word[1] == b'+' { peers.add_success(attempt) } else { peers.add_failure(attempt) }
             }
         }
-        peers.failing(SUSPICIOUS).collect()
+        peers.failing(CONCLUSIVE).collect()
     }
 
     #[test]
     fn only_nodes_beside_several_that_serve_are_failing() {
-        assert_eq!(failing("0+ 1+ 0+ 1+ 0+ | 1- 0+ 1-"), [1]);
-        assert_eq!(failing("0+ 1+ 0+ 1+ 0+ 2~ 0+ 2~"), [2]);
-        assert!(failing("0+ 1+ 0+ 1+ 0+ 2- 0+ 2-").is_empty(), "a witness");
-        assert!(failing("0+ 1+ 0+ 1+ 0+ 1- 0+ 1- 1+").is_empty(), "it is back");
-        assert!(failing("0+ 1+ | 1+ 0+ | 0+ 1+ | 1+ 0+ 1~ 0+ 1~").is_empty(), "the primary changes");
+        assert_eq!(failing("| 0+ 1+ 0+ 1+ 0+ | 1- 0+ 1- 1-"), [1]);
+        assert_eq!(failing("0+ 1+ | 1- 0+ 1- 1-"), [1], "a rare function");
+        assert_eq!(failing("0+ 1+ 2- 0+ 2- 2-"), [2], "it has never served");
+        assert!(failing("0+ 1+ | 1- 0+ 1- 1- 1+").is_empty(), "it is back");
+        assert!(failing("0+ 1+ 0- | 0- 1+ 0- 0-").is_empty(), "the primary has changed");
+        assert!(failing("| 0+ 1+ | 1+ 0+ | 0+ 1+ | 1+ 0+ 1- 0+ 1- 1-").is_empty(), "it changes after faults");
     }
 
     #[test]
     fn failures_that_others_have_too_are_chance() {
         assert!(failing("0+ 1+ 0+ 1+ 0+ 1- 0- 1- 0- 1- 0- 1-").is_empty(), "sold out");
         assert!(failing("0+ 1+ 0+ 1+ 0+ 1- 0- 1- 0+ 1-").is_empty(), "every other one fails");
-        assert_eq!(failing(&format!("0+ 1+ 0+ 1+ 0+{}", " 1- 0- 1- 0+".repeat(4))), [1]);
+        assert_eq!(failing(&format!("0+ 1+ 0+ 1+ 0+{}", " 1- 0- 1- 0+".repeat(6))), [1]);
     }
 }

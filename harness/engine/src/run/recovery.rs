@@ -87,16 +87,19 @@ impl ActiveRun<'_> {
             self.trouble()?;
             served = Some(Instant::now());
         }
-        let is_open = served.is_some() && missed.is_empty() && never.is_empty() && load.only.is_none();
+        let is_open = missed.is_empty() && never.is_empty() && load.only.is_none();
         let (mut failing, mut unsteady) = (Vec::new(), Vec::new());
         if is_open && criteria.open_failing(|node| deployment.must_serve(node)) {
+            if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
+                return Ok(Recovery::Failed);
+            }
             failing = self.wait_for_workload(load).await?;
             criteria.retain_failing(&mut failing);
             failing.retain(|_| !deployment.stop.is_stopped());
             self.trouble()?;
             served = Some(Instant::now());
         }
-        if is_open && failing.is_empty() {
+        if is_open && served.is_some() && failing.is_empty() {
             unsteady = self.wait_until_steady(load, &mut served).await?;
             self.trouble()?;
         }
@@ -110,7 +113,9 @@ impl ActiveRun<'_> {
         let has_clients = !needs_no_client(self.spec.workload.name());
         let is_refused = |(criterion, misses): &(Criterion, Misses)| {
             let may_refuse = self.spec.workload.name() == OWN || matches!(criterion, Criterion::Node(_));
-            may_refuse && misses.refused > 0 || misses.may_be_chance
+            // A node without a client may have taken its place.
+            let may_be_spare = criterion.node().is_some() && self.spec.workers < self.client_nodes();
+            may_refuse && misses.refused > 0 || misses.may_be_chance || may_be_spare
         };
         if self.refuses_damaged_data(&missed) {
             let text = format!(

@@ -132,7 +132,7 @@ impl Watched {
                 if serves && !deployment.was_harmed() {
                     calm_life = Some(calm_life.map_or(previous, |life| life.min(previous)));
                 }
-                let is_early = has_ports && calm_life.is_none_or(|life| previous < life / 2);
+                let is_early = has_ports && calm_life.is_none_or(|life| previous < life * 3 / 4);
                 let failed = is_early || Restart::OnFailure.after(event.exit).is_some();
                 if is_twin {
                     twins.note_restart(index);

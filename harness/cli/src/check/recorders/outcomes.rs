@@ -839,3 +839,26 @@ fn errors_stand_beside_codes_flags_in_structures_and_documents() {
         Ok(super::Valid::Yes)
     );
 }
+
+#[test]
+fn a_named_error_counts_beside_structures_and_ignored_answers() {
+    let forms = [
+        (json!({"found": true}), json!({"found": false}), ""),
+        (json!(17), json!(18), "--ignore-answers del"),
+    ];
+    for ((yes, no, flags), error) in forms.iter().flat_map(|it| [(it, json!(null)), (it, json!(false))]) {
+        let verdict = |last: Json| {
+            let calls = json!([
+                ["put", "a", 5, null],
+                ["del", "a", null, yes],
+                ["del", "a", null, no],
+                ["put", "a", 6, null],
+                ["del", "a", null, error],
+                ["get", "a", null, last]
+            ]);
+            of_calls(&calls, &format!("{flags} --status {error}=fail"))
+        };
+        assert_eq!(verdict(json!(6)), Ok(super::Valid::Yes), "{yes} {error}");
+        assert_ne!(verdict(Json::Null), Ok(super::Valid::Yes), "{yes} {error}");
+    }
+}

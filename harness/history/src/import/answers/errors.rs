@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use rustc_hash::FxHashSet;
 
 use super::deletes::count_in;
+use super::ignored::is_ignored;
 use super::{Functions, TAKE, counts, delete_steps, held, steps, took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::{is_conditional_put, is_exists, is_update};
@@ -21,6 +22,7 @@ struct Forms {
     has_empty: bool,
     /// A word for no, or a list without rows.
     has_no: bool,
+    /// Other lists and structures.
     has_rows: bool,
     /// Other numbers, and texts.
     has_values: bool,
@@ -32,6 +34,8 @@ struct Forms {
     has_told_misses: bool,
     /// Some answers were structures with a flag, and others a bare `false`.
     has_two_falses: bool,
+    /// The user has said that the answers mean nothing, so none is needed to say no.
+    is_ignored: bool,
 }
 
 impl Forms {
@@ -60,8 +64,7 @@ impl Forms {
                     forms.has_no = true
                 }
                 Value::List(_) => forms.has_rows = true,
-                // The reader makes maps of flags and errors too.
-                Value::Map(_) if !is_written(answer) => {}
+                Value::Map(_) if !is_written(answer) => forms.has_rows = true,
                 _ => (forms.has_values, forms.has_others) = (true, true),
             }
         }
@@ -73,6 +76,10 @@ impl Forms {
         self.has_no && (self.has_values || self.has_rows)
     }
 
+    fn has_yes(self) -> bool {
+        self.has_true || self.has_values || self.has_rows
+    }
+
     fn are_counts(self) -> bool {
         self.has_zero && !self.has_others && !self.has_true
     }
@@ -81,7 +88,9 @@ impl Forms {
     fn can_spare(self, answer: &Value) -> bool {
         // Among old values, 0 is one more.
         let zero_is_no = self.has_zero && (!self.has_others || self.is_of_ranges);
-        if self.are_spelled() {
+        if self.is_ignored {
+            self.has_yes()
+        } else if self.are_spelled() {
             answer.is_nil() || !self.has_true
         } else if answer.is_nil() {
             (self.has_true || self.has_values) && (self.has_false || zero_is_no)
@@ -91,8 +100,17 @@ impl Forms {
     }
 }
 
+/// Whether a `cas` answers `false` although others say no in a structure, which reading has made `false` too.
+fn has_bare_falses(history: &History, known: &Functions) -> bool {
+    let (flagged, calls) = (history.told.flagged_mismatches, known.ops(history, "cas"));
+    flagged > 0 && calls.filter(|op| *op.output == Value::Bool(false)).count() > flagged
+}
+
 fn says_no(answer: &Value) -> bool {
+    let is_unfound =
+        |(name, part): &(Value, Value)| name.as_str() == Some("found") && *part == Value::Bool(false);
     answer.as_list() == Some(&[])
+        || answer.as_map().is_some_and(|parts| parts.iter().any(is_unfound))
         || answer.as_str().is_some_and(|it| took_effect(answer) == Some(false) || USUAL.says_absent(it))
 }
 
@@ -146,16 +164,17 @@ impl Kind {
         let is_odd = match self {
             _ if !answer.is_nil() => true,
             Kind::OfRows => !forms.has_others || forms.has_false || forms.has_no,
+            Kind::Update | Kind::Cas => forms.has_no,
             kind => kind == Kind::Read,
         };
         match notation.status_of(word) {
             Some("fail" | "info") if is_spare => (self != Kind::Blind).then_some(false),
             Some("fail" | "info") => {
-                (is_contested && (forms.has_true || forms.has_values) && !notation.renames_outcomes())
-                    .then_some(true)
+                (is_contested && forms.has_yes() && !notation.renames_outcomes()).then_some(true)
             }
-            Some(_) => None,
-            None => (is_spare && is_odd || forms.has_two_falses && !answer.is_nil()).then_some(true),
+            // Another reading covers the errors among ignored answers.
+            status if status.is_some() || forms.is_ignored => None,
+            _ => (is_spare && is_odd || forms.has_two_falses && !answer.is_nil()).then_some(true),
         }
     }
 }
@@ -184,13 +203,15 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
         let forms = Forms {
             is_of_ranges: known.0[id] == "delete-range",
             has_told_misses: history.told.read_finds_none,
-            has_two_falses: kind == Kind::Cas && history.told.cas_has_parts && history.told.cas_is_false,
+            has_two_falses: kind == Kind::Cas && has_bare_falses(history, &known),
+            is_ignored: is_ignored(f, notation) && kind == Kind::OfRows,
             ..Forms::of(calls.clone().map(|op| op.output), notation, &is_written)
         };
         let has_spare_empty = forms.has_empty && kind == Kind::OfRows && forms.can_spare(&Value::Nil);
         // Python writes this into tables.
         let spelled = Value::str("False");
         let has_spelled = forms.has_no
+            && !forms.is_ignored
             && forms.are_counts()
             && notation.status_of("False").is_none()
             && calls.clone().any(|op| *op.output == spelled);
@@ -209,7 +230,14 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<(), I
             else {
                 continue;
             };
-            let all = calls.clone().filter(|op| *op.output == answer).map(|op| op.index as usize);
+            // Reading has made `false` of the errors that say "no row".
+            let is_bare = |op: &Op<'_>| {
+                history
+                    .meta(op.index as usize)
+                    .is_none_or(|it| it.error.as_deref().is_none_or(|it| !notation.says_absent(it)))
+            };
+            let all =
+                calls.clone().filter(|op| *op.output == answer && is_bare(op)).map(|op| op.index as usize);
             if is_doubtful {
                 doubted.get_or_insert_with(|| (f.to_string(), if word.is_empty() { "''" } else { word }));
                 unanswered.extend(all.take_while(|_| notation.doubts_refusals));
@@ -246,9 +274,13 @@ fn in_steps(
         return Err(unclear(&op, why));
     }
     let forms = Forms::of(all().flat_map(|op| delete_steps(op.output).map(|it| it.1)), notation, is_written);
-    let mut doubted = None;
-    let are_counts = forms.are_counts();
-    for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)] {
+    let forms = Forms { is_ignored: is_ignored("delete", notation), ..forms };
+    let (mut doubted, are_counts) = (None, forms.are_counts());
+    let zero = forms.is_ignored.then_some(("0", Value::Int(0)));
+    for (word, answer) in [("false", Value::Bool(false)), ("null", Value::Nil)].into_iter().chain(zero) {
+        if forms.is_ignored && notation.status_of(word).is_none() {
+            continue;
+        }
         let may_be_error = match notation.status_of(word) {
             Some("fail" | "info") => are_counts || forms.can_spare(&answer),
             status => status.is_none() && are_counts,
@@ -264,7 +296,7 @@ fn in_steps(
         let is_odd = forms.are_spelled() || answer.is_nil() && forms.has_true && forms.has_false;
         // Where it is the only way to say no, its status may be meant for another function.
         let is_doubtful = match notation.status_of(word) {
-            Some("fail" | "info") => (forms.has_true || forms.has_values) && !notation.renames_outcomes(),
+            Some("fail" | "info") => forms.has_yes() && !notation.renames_outcomes(),
             status => status.is_none() && is_odd,
         };
         if is_doubtful && answering().next().is_some() {

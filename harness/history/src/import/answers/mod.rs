@@ -48,13 +48,13 @@ pub(super) fn settle(
         deletes::of_bare_successes(history);
     }
     name_steps(history);
+    // Once counts and structures have become flags, their no looks like an error's `false`.
+    errors::settle(history, notation)?;
     steps::settle(history, notation, may_have_maps)?;
     if notation.doubts_ignored {
         ignored::doubt(history, notation);
     }
     deletes::drop_ignored(history, notation);
-    // Once counts have become flags, their no looks like an error's `false`.
-    errors::settle(history, notation)?;
     counts::settle(history, notation);
     history.clues.vague_refusal = may_have_maps.then(|| declined::vague_refusal(history, notation)).flatten();
     cas::of_conditional_puts(history)?;

@@ -159,8 +159,11 @@ def add_applications(dice: Dice, project: Project) -> None:
     language = dice.pick("language", "c*40 python*3 node*2 go*2 java")
     if language == "c":
         cache = dice.one_in("cache", 4) and "yes"
+        health = dice.one_in("deep-health", 6) and "deep"
+        if health:
+            dice.limit({"app-ready": "http"})
         role["command"] = server(
-            dice, project, "app", db=database_at(dice), cache=cache
+            dice, project, "app", db=database_at(dice), cache=cache, health=health
         )
     else:
         dice.limit({"app-ready": "port command"})

@@ -35,7 +35,7 @@ class Twist:
 
 
 #: These strike 1.2 s after a start.
-TIMED_BUGS = ("complaint", "segfault", "child-segfault", "abort", "exit")
+TIMED_BUGS = ("complaint", "segfault", "child-segfault", "abort", "exit", "quits")
 
 CHECKED = {
     "way": "client own commands templates",
@@ -205,6 +205,12 @@ TWISTS: dict[str, Twist] = {
         named=SIGNAL,
         weight=1,
     ),
+    "keeps-exiting-with-0": Twist(
+        {**RESTARTED, "trial": "campaign hunt"},
+        {"bug": "quits", "in": "db", "when": "restarted"},
+        needs="kill",
+        weight=1,
+    ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
         {"bug": "segfault", "in": "member"},
@@ -278,7 +284,7 @@ TWISTS: dict[str, Twist] = {
         needs="kill",
     ),
     **{
-        f"one-application-hangs-{name}": Twist(
+        f"one-application-{name}": Twist(
             {
                 **CHECKED,
                 "way": "client own",
@@ -294,13 +300,14 @@ TWISTS: dict[str, Twist] = {
                 "amendment": "no",
                 "workload": "set register counter",
             },
-            {"bug": "hangs", "in": "app", "when": "restarted"},
+            {"bug": bug, "in": "app", "when": "restarted"},
             prepare=changes.kill_an_application(at, keys),
             weight=1,
         )
-        for name, at, keys in (
-            ("with-few-clients", "4s", {"concurrency": 2}),
-            ("from-the-start", "0s", {"warm_up": "0s"}),
+        for name, bug, at, keys in (
+            ("hangs-with-few-clients", "hangs", "4s", {"concurrency": 2}),
+            ("hangs-from-the-start", "hangs", "0s", {"warm_up": "0s"}),
+            ("refuses-writes", "no-writes", "4s", {}),
         )
     },
     "bad-first-start": Twist(

@@ -33,7 +33,11 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 83] = [
+const NIGHTLY: [(&str, &str, &str); 87] = [
+    ("abort_at_a_stop_beside_disk_errors", "240032", "twist=aborts-at-a-stop fault=disk-error form=compose"),
+    ("refused_writes", "1-4", "twist=one-application-refuses-writes"),
+    ("exits_with_0", "1-3", "twist=keeps-exiting-with-0 members=none"),
+    ("probes_that_need_the_database", "1-4", "deep-health=yes fault=disk-error,kill,partition members=none"),
     (
         "silent_templates_that_miss_the_server",
         "180324",

@@ -1,7 +1,16 @@
 /* An application without state: it passes each request on to the database, and tries again if no answer comes. */
 #include "store.h"
 
+static bool is_write(const char *line) {
+    Json *request = parse(line);
+    bool changes = changes_state(request);
+    release(request);
+    return changes;
+}
+
 static char *forward(const char *line, Link *database) {
+    if (has_bug("no-writes") && is_write(line) && sabotaged("no-writes"))
+        return strdup("{\"type\":\"fail\",\"error\":\"read-only\"}");
     bool was_sent = false;
     // Reading the wall clock lets a clock fault be seen.
     for (int attempt = 0; attempt < 2 && time(NULL); attempt++) {
@@ -26,8 +35,17 @@ static void *keep_cache(void *unused) {
     return unused;
 }
 
+/* Many applications count as healthy only while their database answers. */
+static char *health_of_database(void) {
+    Link link;
+    bool answers = dial(&link, setting("db", ""), true) &&
+                   send_text(&link, "{\"on\":\"counter\",\"f\":\"read\",\"key\":-1}\n") && read_line(&link);
+    hang_up(&link);
+    return strdup(answers ? "healthy" : "no database");
+}
+
 int front(void) {
     begin_life("app");
     if (is("cache", "yes")) in_thread(keep_cache, NULL);
-    serve(7000, forward, NULL);
+    serve(7000, forward, is("health", "deep") ? health_of_database : NULL);
 }

@@ -88,6 +88,7 @@ static void *crash(void *unused) {
     if (sabotaged("panic")) panic("index out of range");
     if (sabotaged("child-panic") && !fork()) panic("index out of range");
     if (sabotaged("exit")) _exit(3);
+    if (sabotaged("quits")) _exit(0);
     return NULL;
 }
 

@@ -257,11 +257,13 @@ impl RecoveryCriteria {
         !state.open.is_empty()
     }
 
-    /// Keeps those of these misses that are no chance. Those of a node stand for its functions.
+    /// Drops the misses that other nodes have had as well, and marks those that are too few to tell. Those of a node stand for its
+    /// functions.
     pub fn retain_failing(&self, missed: &mut Vec<(Criterion, Misses)>) {
-        let failing = self.state().failing(CONCLUSIVE);
-        missed.retain(|(it, _)| failing.contains(it));
-        missed.sort_by_key(|(it, _)| it.node());
+        let [suspicious, conclusive] = [SUSPICIOUS, CONCLUSIVE].map(|chance| self.state().failing(chance));
+        missed.retain(|(it, _)| suspicious.contains(it));
+        missed.iter_mut().for_each(|(it, misses)| misses.may_be_chance = !conclusive.contains(it));
+        missed.sort_by_key(|(it, misses)| (it.node(), misses.may_be_chance));
         missed
             .dedup_by(|next, first| matches!(first.0, Criterion::Node(node) if next.0.node() == Some(node)));
     }
@@ -393,6 +395,20 @@ mod tests {
             let mut missed = criteria.missed();
             criteria.retain_failing(&mut missed);
             assert_eq!(missed.pop().map(|it| it.0), expected);
+        }
+    }
+
+    #[test]
+    fn a_node_that_fails_too_rarely_to_tell_stays_in_doubt() {
+        for (after, may_be_chance) in [("w2?", true), ("w2? w2?", false)] {
+            let criteria = played("w0+ w1+ w0+ w1+ w0+ w2?", "");
+            play(&criteria, "w0+ r1+", false);
+            assert!(criteria.open_failing(|_| true));
+            criteria.await_open();
+            play(&criteria, after, false);
+            let mut missed = criteria.missed();
+            criteria.retain_failing(&mut missed);
+            assert_eq!(missed.pop().map(|it| it.1.may_be_chance), Some(may_be_chance), "{after}");
         }
     }
 

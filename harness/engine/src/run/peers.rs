@@ -37,8 +37,8 @@ pub(super) struct Peers {
     switches: u32,
     /// The nodes that have had a success before the first fault.
     served_calmly: BTreeSet<usize>,
-    /// Whether one of them has failed after that and before the first fault, as a primary does that steps down.
-    has_stepped_down: bool,
+    /// Those of them whose last operation before the first fault has failed, as on a primary that has stepped down.
+    stepped_down: BTreeSet<usize>,
     all: Counts,
     streaks: BTreeMap<usize, Streak>,
 }
@@ -51,12 +51,15 @@ impl Peers {
             _ => self.switches = 0,
         }
         self.all.successes += 1;
-        self.served_calmly.extend(is_calm.then_some(node));
+        if is_calm {
+            self.served_calmly.insert(node);
+            self.stepped_down.remove(&node);
+        }
         self.streaks.remove(&node);
     }
 
     pub fn add_failure(&mut self, Attempt { node, is_calm, .. }: Attempt) {
-        self.has_stepped_down |= is_calm && self.served_calmly.contains(&node);
+        self.stepped_down.extend((is_calm && self.served_calmly.contains(&node)).then_some(node));
         self.streaks.entry(node).or_insert(Streak { length: 0, before: self.all }).length += 1;
         self.all.failures += 1;
     }
@@ -66,7 +69,7 @@ impl Peers {
     }
 
     pub fn serve_together(&self) -> bool {
-        self.switches >= SWITCHES_MIN || self.served_calmly.len() > 1 && !self.has_stepped_down
+        self.switches >= SWITCHES_MIN || self.served_calmly.len() > 1 && self.stepped_down.is_empty()
     }
 
     /// The nodes whose failures are less likely than `chance`, given how the others have done meanwhile. All that came before counts as
@@ -106,6 +109,7 @@ mod tests {
     fn only_nodes_beside_several_that_serve_are_failing() {
         assert_eq!(failing("| 0+ 1+ 0+ 1+ 0+ | 1- 0+ 1- 1-"), [1]);
         assert_eq!(failing("0+ 1+ | 1- 0+ 1- 1-"), [1], "a rare function");
+        assert_eq!(failing("0+ 0- 0+ 1+ | 1- 0+ 1- 0+ 1- 1-"), [1], "one failure is no handover");
         assert_eq!(failing("0+ 1+ 2- 0+ 2- 2-"), [2], "it has never served");
         assert!(failing("0+ 1+ | 1- 0+ 1- 1- 1+").is_empty(), "it is back");
         assert!(failing("0+ 1+ 0- | 0- 1+ 0- 0-").is_empty(), "the primary has changed");

@@ -30,6 +30,8 @@ const OLD_CONNECTIONS: &str = "old-connections";
 const BESIDE_DAMAGE: &str = "beside-damage";
 /// The same if a server may only be ending by design, as one does that is recycled.
 const PLANNED_EXITS: &str = "planned-exits";
+/// The same if a node keeps failing while several others serve.
+const FAILING_NODE: &str = "failing-node";
 const COMMAND_LIMIT: Duration = Duration::from_secs(10);
 const SLOW_PROBE: &str = "the probes pass only with more time than they may take; if they are slow by themselves, and not the \
     system, raise their `limit`";
@@ -52,6 +54,15 @@ impl Recovery {
     }
 }
 
+/// The times of the attempts to let the workload succeed again.
+struct Retry<'a> {
+    healed: Instant,
+    /// What the clients have sent since the probes passed.
+    traffic: Option<described::TrafficSince<'a>>,
+    /// When the last attempt ended.
+    served: Option<Instant>,
+}
+
 impl ActiveRun<'_> {
     /// Waits for the recovery of a cluster that was `healed`, and records the result.
     pub(super) async fn recover(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
@@ -59,47 +70,27 @@ impl ActiveRun<'_> {
         let criteria = &deployment.criteria;
         criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| deployment.must_serve(node));
         let spoilt = self.spoilt_nodes().next();
-        let (mut served, mut missed) = (None, Vec::new());
-        let mut traffic = None;
-        if criteria.await_open().is_some() {
-            if self.wait_for_probes(healed, healed, false).await.is_none() {
-                return Ok(Recovery::Failed);
-            }
-            traffic = Some(described::TrafficSince::now(deployment));
-            missed = self.wait_for_workload(load).await?;
-            self.trouble()?;
-            served = Some(Instant::now());
-        }
+        let mut retry = Retry { healed, traffic: None, served: None };
+        let Some(mut missed) = self.retry_if(criteria.await_open().is_some(), &mut retry, load).await? else {
+            return Ok(Recovery::Failed);
+        };
+        let may_go_on = missed.is_empty() && load.only.is_none();
         // What has never worked may only have had no calm moment. Giving it one costs little in virtual time.
         let is_virtual = deployment.nodes.iter().any(|node| node.has_virtual_time());
-        let mut never = Vec::new();
-        if is_virtual
-            && !self.has_spoilt_majority()
-            && missed.is_empty()
-            && load.only.is_none()
-            && criteria.open_unmet()
-        {
-            if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
-                return Ok(Recovery::Failed);
-            }
-            never = self.wait_for_workload(load).await?;
-            never.retain(|(_, it)| !it.may_be_chance && !deployment.stop.is_stopped());
-            self.trouble()?;
-            served = Some(Instant::now());
-        }
-        let is_open = missed.is_empty() && never.is_empty() && load.only.is_none();
-        let (mut failing, mut unsteady) = (Vec::new(), Vec::new());
-        if is_open && criteria.open_failing(|node| deployment.must_serve(node)) {
-            if served.is_none() && self.wait_for_probes(healed, healed, false).await.is_none() {
-                return Ok(Recovery::Failed);
-            }
-            failing = self.wait_for_workload(load).await?;
-            criteria.retain_failing(&mut failing);
-            failing.retain(|_| !deployment.stop.is_stopped());
-            self.trouble()?;
-            served = Some(Instant::now());
-        }
-        if is_open && served.is_some() && failing.is_empty() {
+        let has_unmet = may_go_on && is_virtual && !self.has_spoilt_majority() && criteria.open_unmet();
+        let Some(mut never) = self.retry_if(has_unmet, &mut retry, load).await? else {
+            return Ok(Recovery::Failed);
+        };
+        never.retain(|(_, it)| !it.may_be_chance && !deployment.stop.is_stopped());
+        let may_go_on = may_go_on && never.is_empty();
+        let has_failing = may_go_on && criteria.open_failing(|node| deployment.must_serve(node));
+        let Some(mut failing) = self.retry_if(has_failing, &mut retry, load).await? else {
+            return Ok(Recovery::Failed);
+        };
+        criteria.retain_failing(&mut failing);
+        failing.retain(|_| !deployment.stop.is_stopped());
+        let (Retry { traffic, mut served, .. }, mut unsteady) = (retry, Vec::new());
+        if may_go_on && served.is_some() && failing.is_empty() {
             unsteady = self.wait_until_steady(load, &mut served).await?;
             self.trouble()?;
         }
@@ -117,7 +108,8 @@ impl ActiveRun<'_> {
             let may_be_spare = criterion.node().is_some() && self.spec.workers < self.client_nodes();
             may_refuse && misses.refused > 0 || misses.may_be_chance || may_be_spare
         };
-        if self.refuses_damaged_data(&missed) {
+        let refuses = self.refuses_damaged_data(&missed);
+        if refuses {
             let text = format!(
                 "operations are refused after healing, which a system may do once half of its nodes have damaged data ({})",
                 attempts(&missed[0].1, seconds)
@@ -172,7 +164,7 @@ impl ActiveRun<'_> {
                 format!("the probes pass, but no {what} has ever succeeded ({})", attempts(misses, seconds))
             })
         } else if !failing.is_empty() {
-            self.note_each("failing-node", &failing, |what, misses| {
+            self.note_each(FAILING_NODE, &failing, |what, misses| {
                 format!(
                     "the probes pass and other nodes serve, but every {what} fails ({})",
                     attempts(misses, seconds)
@@ -196,10 +188,36 @@ impl ActiveRun<'_> {
             }
             Recovery::Partial
         } else {
-            self.tell(decided(true, seconds).note(None, "every node serves requests again"));
+            let text = match refuses {
+                true => "the nodes answer again, but refuse to work with damaged data",
+                false => "every node serves requests again",
+            };
+            self.tell(decided(true, seconds).note(None, text));
             self.phase("recovered");
             Recovery::Complete(seconds)
         })
+    }
+
+    /// If `is_due`, resumes the workload once the probes pass, and returns what it has missed. `None` if they do not pass.
+    async fn retry_if<'a>(
+        &'a self,
+        is_due: bool,
+        retry: &mut Retry<'a>,
+        load: &mut Load,
+    ) -> Result<Option<Vec<(Criterion, Misses)>>, Error> {
+        if !is_due {
+            return Ok(Some(Vec::new()));
+        }
+        if retry.served.is_none() {
+            if self.wait_for_probes(retry.healed, retry.healed, false).await.is_none() {
+                return Ok(None);
+            }
+            retry.traffic = Some(described::TrafficSince::now(&self.deployment));
+        }
+        let missed = self.wait_for_workload(load).await?;
+        self.trouble()?;
+        retry.served = Some(Instant::now());
+        Ok(Some(missed))
     }
 
     fn spoilt_nodes(&self) -> impl Iterator<Item = usize> {
@@ -312,26 +330,20 @@ impl ActiveRun<'_> {
     ) -> Recovery {
         let has_functions =
             missed.iter().any(|(it, misses)| matches!(it, Criterion::Answer(_)) && !misses.may_be_chance);
+        let name = |node: &usize| self.deployment.name(*node);
         for (criterion, misses) in missed {
-            match criterion {
-                Criterion::Answer(f) => self.note_undecided(
-                    (!misses.may_be_chance).then_some(&format!("{cause}/{f}")),
-                    why(&format!("`{f}`"), misses),
-                ),
+            let (what, function) = match criterion {
+                Criterion::Answer(f) => (format!("`{f}`"), Some(f)),
                 _ if has_functions => continue,
-                Criterion::Write => self.note_undecided(Some(cause), why("write", misses)),
+                Criterion::Write => ("write".to_owned(), None),
                 Criterion::Node(node) if missed[0].0 != Criterion::Succeed => {
-                    let what = format!("operation on {}", self.deployment.name(*node));
-                    self.note_undecided(Some(cause), why(&what, misses))
+                    (format!("operation on {}", name(node)), None)
                 }
-                Criterion::Function(node, f) => {
-                    let what = format!("`{f}` on {}", self.deployment.name(*node));
-                    self.note_undecided(Some(&format!("{cause}/{f}")), why(&what, misses))
-                }
-                Criterion::Succeed | Criterion::Node(_) => {
-                    self.note_undecided(Some(cause), why("operation", misses))
-                }
+                Criterion::Function(node, f) => (format!("`{f}` on {}", name(node)), Some(f)),
+                Criterion::Succeed | Criterion::Node(_) => ("operation".to_owned(), None),
             };
+            let cause = function.map_or(cause.to_owned(), |f| format!("{cause}/{f}"));
+            self.note_undecided((!misses.may_be_chance).then_some(&cause), why(&what, misses));
         }
         Recovery::Partial
     }

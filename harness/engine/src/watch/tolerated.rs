@@ -84,8 +84,8 @@ impl<'a> Death<'a> {
         reason_to_abort(deployment, self.node, self.at, self.serves)
     }
 
-    /// Returns the text of the note if it counts as a crash.
-    fn record(&self, deployment: &Deployment) -> Option<String> {
+    /// Returns the text of the note, and whether it counts as a crash. A twin gets no note.
+    fn record(&self, deployment: &Deployment) -> Option<(String, bool)> {
         if is_twin(&*deployment.target, self.node) {
             return None;
         }
@@ -109,7 +109,7 @@ impl<'a> Death<'a> {
         let text = format!("`{}` on {node} ended with {}{called}{when}{doubt}", self.name, self.exit);
         let tolerated = Tolerated { program: self.name, crash, panic };
         deployment.recorder.tell(tolerated.note(Some(&node), &text));
-        tolerated.is_crash().then_some(text)
+        Some((text, tolerated.is_crash()))
     }
 }
 
@@ -123,10 +123,12 @@ pub(crate) fn note(
     uncaught: Option<Uncaught>,
 ) -> Option<String> {
     let death = Death { uncaught, ..Death::of_program(deployment, node, event, serves) };
-    death.record(deployment).filter(|_| death.uncaught.is_some())
+    let (text, is_crash) = death.record(deployment)?;
+    (is_crash && death.uncaught.is_some()).then_some(text)
 }
 
-/// Records a program that squall has ended, if it crashed on its way out. Returns a warning then.
+/// Records a program that squall has ended, if it crashed on its way out. Returns a warning then, even if a fault excuses the crash:
+/// the stop is as likely a cause.
 pub(crate) fn note_stopped(
     deployment: &Deployment,
     node: usize,
@@ -138,7 +140,7 @@ pub(crate) fn note_stopped(
     if hosts.get(node).and_then(|it| it.container.as_ref()).is_some_and(|it| it.stop_signal == signal) {
         return None;
     }
-    Death::of_program(deployment, node, event, serves).record(deployment)
+    Death::of_program(deployment, node, event, serves).record(deployment).map(|(text, _)| text)
 }
 
 /// Whether the exit of a wrapper already reports its child's crash: by the same signal, or because it `is_anomaly`.
@@ -169,7 +171,7 @@ pub(crate) fn note_children(
             otherwise: &format!(" at {seconds:.1} s; it is a child process, so its node went on"),
         };
         if told.insert((&child.name, child.signal, death.reason_to_abort(deployment)))
-            && let Some(text) = death.record(deployment)
+            && let Some((text, _)) = death.record(deployment)
         {
             deployment.recorder.tell(plain("warning", None, text));
         }

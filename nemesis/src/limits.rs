@@ -10,6 +10,7 @@ use serde_json::{Map, Value as Json, json};
 use squall_cluster::Capability;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, Stop};
 
 use crate::background::{Background, sleep};
@@ -17,6 +18,7 @@ use crate::held::held;
 use crate::plan::Draft;
 use crate::size::Size;
 use crate::validate::Validate;
+use crate::variations::restarting;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 
 /// Programs run for a share of the time only.
@@ -160,6 +162,10 @@ impl Fault for Memory {
 
     fn needs(&self) -> BTreeSet<Capability> {
         [Capability::Nodes, Capability::MemoryLimit].into()
+    }
+
+    fn variations(&self) -> FaultVariations {
+        restarting()
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

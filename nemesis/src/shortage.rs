@@ -11,12 +11,14 @@ use squall_cluster::processes::Processes;
 use squall_engine::losses::MayLose;
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, Stop};
 
 use crate::background::{Background, sleep};
 use crate::held::{held, told};
 use crate::restarts::counts;
 use crate::validate::Validate;
+use crate::variations::restarting;
 use crate::victims::{Victims, aimed, counted, draw, field, names, resolve};
 
 const DESCRIPTORS: &str = "descriptors";
@@ -106,6 +108,10 @@ impl Fault for OomKill {
         MayLose::of(target).filter(|may| may.by_kill).map_or(Ok(()), |_| Err(Error::Config(why.into())))
     }
 
+    fn variations(&self) -> FaultVariations {
+        restarting()
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
         drawn.insert("process".into(), rng.below(1000).into());
@@ -148,6 +154,10 @@ impl Fault for Descriptors {
 
     fn seen_by(&self) -> &'static str {
         "the kernel"
+    }
+
+    fn variations(&self) -> FaultVariations {
+        restarting()
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

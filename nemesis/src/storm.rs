@@ -174,10 +174,12 @@ fn draw(fault: &dyn Fault, rng: &mut Rng, deployment: &Deployment) -> Plan {
 }
 
 fn restarts_nodes(fault: &dyn Fault) -> bool {
+    let variations = fault.variations();
     // Many programs exit after an error of their disk.
     DISK_ERRORS.contains(&fault.name())
         || fault.name() == "kill"
-        || fault.variations().includes.iter().any(|it| it == "kill")
+        || variations.restarts
+        || variations.includes.iter().any(|it| it == "kill")
 }
 
 /// Names of the faults that are proven to have taken effect.

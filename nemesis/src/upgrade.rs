@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 use squall_engine::protocol::{Evidence, Fault, Injected, Target, merged};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection};
 use squall_facts::UNTESTED;
 use squall_facts::notes::warning;
@@ -20,6 +21,7 @@ use crate::background::{Background, sleep};
 use crate::held::told;
 use crate::restarts::{counts, serves};
 use crate::validate::Validate;
+use crate::variations::restarting;
 use crate::victims::{Victims, counted, draw, names, resolve};
 
 /// The fault `upgrade`. `to` holds the target's options after the upgrade, beside those that it has.
@@ -61,6 +63,10 @@ impl Fault for Upgrade {
             return Err(Error::Config(text.into()));
         }
         self.target(target).map(drop)
+    }
+
+    fn variations(&self) -> FaultVariations {
+        restarting()
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -17,6 +17,13 @@ pub(crate) fn hunted(weight: u32, nodes_min: u32, includes: &[&str], variants: &
     variations
 }
 
+/// For a fault that only the user names, and after which nodes may start again.
+pub(crate) fn restarting() -> FaultVariations {
+    let mut variations = FaultVariations::default();
+    variations.restarts = true;
+    variations
+}
+
 /// The options of a fault that always takes these victims.
 pub(crate) fn only(victims: Victims) -> Json {
     json!({ "targets": [victims] })

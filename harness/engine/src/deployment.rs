@@ -5,8 +5,10 @@
 //! the last fault that holds it down releases it.
 
 pub(crate) mod excuses;
+mod fail_stop;
 pub(crate) mod layers;
 pub(crate) mod leader;
+mod life;
 pub(crate) mod lifecycle;
 pub mod losses;
 pub(crate) mod proxy;
@@ -97,7 +99,7 @@ pub struct Deployment {
     /// Set if the workers use only so many of their slots.
     pub(crate) used_slots: std::sync::OnceLock<usize>,
     pub(crate) criteria: crate::run::criteria::RecoveryCriteria,
-    pub(crate) lives: Vec<crate::deployment::losses::Life>,
+    pub(crate) lives: Vec<life::Life>,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
     /// How often each node was started again after a fault had let it give up.

@@ -128,7 +128,8 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
     for f in spec.workload.functions() {
         if !spec.target.supports(f) {
             return Err(Error::Config(format!(
-                "the workload `{}` needs `{f}`, which the target `{}` does not support",
+                "the workload `{0}` needs `{f}`, which the target `{1}` does not support; choose another, or see \
+                 `squall list workloads {0}` for an option that leaves it out",
                 spec.workload.name(),
                 spec.target.name()
             )));

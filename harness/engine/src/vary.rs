@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use squall_facts::faults::CRASHES;
 
 /// An option, and the values that a hunt draws for it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -68,6 +69,27 @@ pub struct TargetVariations {
     pub patience: Patience,
 }
 
+impl TargetVariations {
+    /// Whether the target with these `options` promises nothing under the fault or workload `name`.
+    #[doc(hidden)]
+    pub fn leaves_out(&self, name: &str, options: &Json) -> bool {
+        let applies = |(option, value): &(String, String)| {
+            options
+                .get(option)
+                .is_some_and(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned) == *value)
+        };
+        self.left_out.iter().any(|out| out.name == name && out.when.as_ref().is_none_or(applies))
+    }
+
+    /// Whether it leaves out neither the fault `name` nor any harm that this includes.
+    #[doc(hidden)]
+    pub fn survives(&self, name: &str, fault: &FaultVariations, options: &Json) -> bool {
+        let harms = || fault.includes.iter().map(String::as_str).chain([name]);
+        let is_crash = harms().any(|harm| harm == "kill") && name != "stop";
+        !harms().chain(is_crash.then_some(CRASHES)).any(|harm| self.leaves_out(harm, options))
+    }
+}
+
 /// Replacements for a hunt's defaults of the campaign keys with these names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -88,7 +110,7 @@ impl Patience {
     }
 }
 
-/// A fault or workload that a hunt uses only if the user names it.
+/// A fault or workload that a hunt uses only if the user names it. The default faults of a description's runs omit it too.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LeftOut {
@@ -181,6 +203,9 @@ pub struct FaultVariations {
     pub needs_load: bool,
     /// Whether it shows something new only where requests are repeated, as applications do and a store's clients never.
     pub needs_retries: bool,
+    /// Whether nodes may start again after it, although it does not include `kill`. The next such fault waits for them.
+    #[doc(hidden)]
+    pub restarts: bool,
 }
 
 impl Default for FaultVariations {
@@ -199,6 +224,7 @@ impl FaultVariations {
             includes: Vec::new(),
             needs_load: false,
             needs_retries: false,
+            restarts: false,
         }
     }
 }

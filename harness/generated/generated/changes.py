@@ -210,6 +210,12 @@ def accept_a_bug(dice: Dice, project: Project) -> None:
     project.flags += ["--known", "known.txt", "--no-guidance"]
 
 
+def leave_out_kills(dice: Dice, project: Project) -> None:
+    """The store keeps its data only in memory, and its description says so."""
+    project.bug |= {"accepted": "forgets", "in": "db"}
+    project.vary("leave_out")["always"] = ["kill"]
+
+
 def add_another_bug(dice: Dice, project: Project) -> None:
     bugs = ["segfault", "exit", "complaint", "false-assertion", "loses"]
     bugs.remove(dice["accepted"])

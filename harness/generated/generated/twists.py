@@ -86,6 +86,19 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "loses-later": Twist(TICKETS, {**LOSES, "when": "later"}, weight=3),
+    "loses-in-memory": Twist(
+        {
+            **OWN,
+            "trial": "run hunt",
+            "seeded": "no",
+            "members": "none",
+            "twins": "no",
+            "membership": "no",
+        },
+        LOSES,
+        prepare=changes.leave_out_kills,
+        weight=1,
+    ),
     "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
     "forgets-under-a-weak-promise": Twist(
         {

@@ -202,6 +202,22 @@ impl Evaluator<'_> {
         }
         honest
     }
+
+    /// The same with the excuses of nodes whose disks have failed.
+    async fn eventually_after_faults(
+        &mut self,
+        name: &str,
+        limit: Duration,
+    ) -> Result<Option<NotYet>, String> {
+        let mut stuck = self.eventually_with_lies(name, limit).await?;
+        if stuck.is_some() && self.on.restart_for_check().await {
+            self.client = None;
+            stuck = self.eventually_with_lies(name, limit).await?;
+        }
+        let doubt =
+            stuck.as_ref().and_then(|it| self.on.doubt_of_stall(&format!("it stays false ({})", it.details)));
+        doubt.map_or(Ok(stuck), Err)
+    }
 }
 
 async fn pause(begun: Instant) {
@@ -242,7 +258,7 @@ impl OwnWorkload for Part {
         for name in &declared.eventually {
             on.set_awaited(Some(format!("`{name}` to become true")));
             let begun = Instant::now();
-            match evaluator.eventually_with_lies(name, limit).await {
+            match evaluator.eventually_after_faults(name, limit).await {
                 Ok(None) => {
                     properties.record("eventually", name, Some(true), "", &[]);
                     properties.warn_if_slow(name, begun.elapsed(), limit);

@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 use squall_engine::Error;
 use squall_engine::described::{client_nodes, is_of_description, nodes_of_roles};
 use squall_engine::protocol::{Kind, Target};
+use squall_facts::UNTESTED;
 use squall_facts::faults::Trait;
 
 use super::{ALL, DEFAULT_LANES};
@@ -112,7 +113,7 @@ impl Campaign {
     fn plan(&self, registry: &Registry, of: &Combination<'_>, alone: bool) -> Result<RunPlan, Complaint> {
         let (workload, consistency) = consistency(of.workload);
         let target = target(registry, of.target)?;
-        let (faults, warnings) = self.supported_faults(registry, &of.faults, &*target)?;
+        let (faults, warnings) = self.supported_faults(registry, of, &*target)?;
         let made = make("workload", registry.workloads(), &workload)?;
         let consistency = consistency.unwrap_or_else(|| made.consistency(target.promises()));
         let combination = self.name_of(registry, of, &*target, &faults);
@@ -188,9 +189,19 @@ impl Campaign {
     fn supported_faults(
         &self,
         registry: &Registry,
-        faults: &[Choice],
+        of: &Combination<'_>,
         target: &dyn Target,
     ) -> Result<(Vec<Choice>, Vec<String>), Complaint> {
+        let faults = &of.faults;
+        // A description that cannot be loaded was refused when its target was built.
+        let declared =
+            descriptions(registry).variations(of.target).ok().flatten().filter(|_| self.faults_may_drop);
+        let is_left_out = |choice: &Choice| {
+            declared.as_ref().is_some_and(|declared| {
+                let fault = registry.make_fault(&choice.name, &Json::Null);
+                fault.is_ok_and(|it| !declared.survives(&choice.name, &it.variations(), &of.target.options))
+            })
+        };
         let (mut kept, mut warnings, mut destructive) = (Vec::new(), Vec::new(), Vec::new());
         for choice in faults {
             match target.refuses(&choice.name) {
@@ -203,6 +214,9 @@ impl Campaign {
                         Ok(()) => kept.push(choice.clone()),
                         Err(e) => warnings.push(format!("{e:#}; `{}` was dropped", choice.name)),
                     }
+                }
+                None if is_left_out(choice) => {
+                    warnings.push(format!("{UNTESTED}`{}`, because of `leave_out`", choice.name));
                 }
                 None => kept.push(choice.clone()),
                 Some(why) => {

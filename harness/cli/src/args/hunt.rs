@@ -31,7 +31,7 @@ pub struct HuntArgs {
     /// Time after which the search ends
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10min")]
     pub time_limit: Duration,
-    /// The first seed; later seeds count up from it
+    /// The first seed; later seeds are higher, and guidance skips some
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
     /// Number of runs after which the search ends

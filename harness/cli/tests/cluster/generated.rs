@@ -33,7 +33,13 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 87] = [
+const NIGHTLY: [(&str, &str, &str); 89] = [
+    ("left_out_kills", "1-3", "twist=loses-in-memory trial=run"),
+    (
+        "restarts_of_a_slow_starter",
+        "1-6",
+        "twist=loses fault=upgrade slow=db delay=6000 members=none way=own",
+    ),
     ("abort_at_a_stop_beside_disk_errors", "240032", "twist=aborts-at-a-stop fault=disk-error form=compose"),
     ("refused_writes", "1-4", "twist=one-application-refuses-writes"),
     ("exits_with_0", "1-3", "twist=keeps-exiting-with-0 members=none"),

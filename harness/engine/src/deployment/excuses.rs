@@ -27,6 +27,8 @@ struct Inner {
     restarts: BTreeSet<usize>,
     /// When each node was first excused.
     since: BTreeMap<usize, Instant>,
+    /// Whether the nodes that may have stopped serving were restarted after the faults.
+    were_restarted: bool,
 }
 
 impl Excuses {
@@ -77,6 +79,14 @@ impl Excuses {
 
     pub(crate) fn take_restart(&self, node: usize) -> bool {
         self.with(|inner| inner.restarts.remove(&node)) && self.now(node)
+    }
+
+    pub(super) fn note_restart(&self) {
+        self.with(|inner| inner.were_restarted = true);
+    }
+
+    pub(super) fn were_restarted(&self) -> bool {
+        self.with(|inner| inner.were_restarted)
     }
 
     /// A node's data was spoilt for good.

@@ -1,7 +1,6 @@
 //! Power losses, and the promise of a store that may lose its latest writes in a crash.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_cluster::internal::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX};
 use squall_cluster::{Discarded, PowerLoss};
@@ -32,32 +31,6 @@ impl MayLose {
     /// The fault that is enough to lose writes. Others include it.
     pub fn fault(self) -> &'static str {
         if self.by_kill { "kill" } else { "power-loss" }
-    }
-}
-
-/// When a node's programs were last started, and when one of them last ended.
-#[derive(Debug, Default)]
-pub(crate) struct Life(Mutex<[Option<Instant>; 2]>);
-
-impl Life {
-    fn times(&self) -> MutexGuard<'_, [Option<Instant>; 2]> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub fn begin(&self) {
-        self.times()[0] = Some(Instant::now());
-    }
-
-    /// An exit may be reported after the next start, so it brings its own time.
-    pub fn end(&self, at: Instant) {
-        let ended = &mut self.times()[1];
-        *ended = Some(at).max(*ended);
-    }
-
-    /// An exit that is not reported yet has only just happened.
-    fn down_since(&self) -> Instant {
-        let [begun, ended] = *self.times();
-        ended.filter(|_| ended > begun).unwrap_or_else(Instant::now)
     }
 }
 

@@ -29,7 +29,8 @@ pub(crate) enum Criterion {
     Answer(Arc<str>),
     /// A node serves, or has only the usual refusals. This is asked unless the nodes took turns before the first fault.
     Node(usize),
-    /// A function succeeds on a node. This is asked only where it keeps failing while it succeeds on several others.
+    /// A function succeeds on a node. This is asked only where several nodes serve it side by side, and it keeps failing or has not
+    /// been tried since a restart.
     Function(usize, Arc<str>),
 }
 
@@ -44,6 +45,8 @@ impl Criterion {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Attempt {
     pub node: usize,
+    /// Tells the node's lives apart: it grows with each restart by a fault.
+    pub life: u64,
     /// Whether no fault has begun yet.
     pub is_calm: bool,
     /// Whether none had begun at its start.
@@ -249,6 +252,16 @@ impl RecoveryCriteria {
         });
     }
 
+    /// Opens the functions that a node has served in an earlier `life` but not in this one, if another node has served them in the time
+    /// without faults that began at `quiet_since`. A node without a `life` owes nothing.
+    pub fn open_untried(&self, quiet_since: Option<Instant>, life: impl Fn(usize) -> Option<u64>) {
+        let State { peers_by_function, open, .. } = &mut *self.state();
+        for (f, peers) in peers_by_function {
+            let owing = peers.lives_served(quiet_since).filter(|&(node, last)| life(node) > Some(last));
+            open.extend(owing.map(|(node, _)| (Criterion::Function(node, f.clone()), Misses::default())));
+        }
+    }
+
     /// Opens the criteria of the nodes that keep failing while several others serve, and returns whether there are any.
     pub fn open_failing(&self, must_serve: impl Fn(usize) -> bool) -> bool {
         let state = &mut *self.state();
@@ -315,6 +328,7 @@ mod tests {
             };
             let attempt = Attempt {
                 node: usize::from(word[1] - b'0'),
+                life: u64::from(!is_calm),
                 is_calm,
                 began_calmly: is_calm,
                 quiet_since: Some(*START),
@@ -395,6 +409,17 @@ mod tests {
             let mut missed = criteria.missed();
             criteria.retain_failing(&mut missed);
             assert_eq!(missed.pop().map(|it| it.0), expected);
+        }
+    }
+
+    #[test]
+    fn a_restarted_node_must_serve_each_function_again() {
+        for (after, owes) in [("w0+ r1+", true), ("w0+ w1+", false)] {
+            let criteria = played("w0+ w1+ w0+ w1+ w0+", "");
+            play(&criteria, after, false);
+            criteria.missed();
+            criteria.open_untried(Some(*START), |_| Some(1));
+            assert_eq!(criteria.open_failing(|_| true), owes, "{after}");
         }
     }
 

@@ -40,13 +40,13 @@ fn words(error: &str) -> Vec<&str> {
     error.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty()).take(WORDS_MAX).collect()
 }
 
-/// Whether an error that a client library has raised is an answer: an HTTP status that rejects the content of a request, or a violated constraint.
+/// Whether an error that a client library has raised is an answer: an HTTP status that rejects a request, or a violated constraint.
 pub(super) fn names_a_refusal(error: &str) -> bool {
     let error = error.to_lowercase();
     let has_any = |parts: &[&str]| parts.iter().any(|it| error.contains(it));
     let is_status = |pair: &[&str]| {
         ["http", "error", "status", "code"].iter().any(|it| pair[0].ends_with(it))
-            && matches!(pair[1].parse(), Ok(400_u16 | 402 | 404 | 409 | 410 | 412 | 422))
+            && matches!(pair[1].parse(), Ok(400_u16..=407 | 409..=451))
     };
     words(&error).windows(2).any(is_status)
         || has_any(&["integrityerror", "constraint", "duplicate key", "duplicate entry"])
@@ -139,6 +139,13 @@ mod tests {
         let outages =
             ["HTTP 503 for /seats/409", "HTTP Error 408", "HTTPSConnectionPool(port=443): timed out"];
         assert_eq!((refusals.map(names_a_refusal), outages.map(names_a_refusal)), ([true; 4], [false; 3]));
+    }
+
+    #[test]
+    fn a_status_that_blames_the_request_is_a_refusal() {
+        for (status, is_refusal) in [(403, true), (409, true), (429, true), (408, false), (503, false)] {
+            assert_eq!(names_a_refusal(&format!("HTTP Error {status}")), is_refusal, "{status}");
+        }
     }
 
     #[test]

@@ -39,18 +39,21 @@ pub(super) struct Peers {
     served_calmly: BTreeSet<usize>,
     /// Those of them whose last operation before the first fault has failed, as on a primary that has stepped down.
     stepped_down: BTreeSet<usize>,
+    /// The life of each node in which it had its last success.
+    lives: BTreeMap<usize, u64>,
     all: Counts,
     streaks: BTreeMap<usize, Streak>,
 }
 
 impl Peers {
-    pub fn add_success(&mut self, Attempt { node, is_calm, quiet_since, .. }: Attempt) {
+    pub fn add_success(&mut self, Attempt { node, life, is_calm, quiet_since, .. }: Attempt) {
         match self.last.replace((node, quiet_since)) {
             _ if self.switches >= SWITCHES_MIN => {}
             Some((before, since)) if since == quiet_since => self.switches += u32::from(before != node),
             _ => self.switches = 0,
         }
         self.all.successes += 1;
+        self.lives.insert(node, life);
         if is_calm {
             self.served_calmly.insert(node);
             self.stepped_down.remove(&node);
@@ -70,6 +73,13 @@ impl Peers {
 
     pub fn serve_together(&self) -> bool {
         self.switches >= SWITCHES_MIN || self.served_calmly.len() > 1 && self.stepped_down.is_empty()
+    }
+
+    /// The nodes that have served side by side, with the life of their last success. There are none unless one has served in the time
+    /// without faults that began at `quiet_since`, because a stock may have run out.
+    pub fn lives_served(&self, quiet_since: Option<Instant>) -> impl Iterator<Item = (usize, u64)> {
+        let is_served = self.serve_together() && self.last.is_some_and(|(_, since)| since == quiet_since);
+        self.lives.iter().take_while(move |_| is_served).map(|(node, life)| (*node, *life))
     }
 
     /// The nodes whose failures are less likely than `chance`, given how the others have done meanwhile. All that came before counts as

@@ -69,7 +69,7 @@ impl ActiveRun<'_> {
         let deployment = &self.deployment;
         let criteria = &deployment.criteria;
         criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| deployment.must_serve(node));
-        let spoilt = self.spoilt_nodes().next();
+        let has_damage = self.spoilt_nodes().next().is_some();
         let mut retry = Retry { healed, traffic: None, served: None };
         let Some(mut missed) = self.retry_if(criteria.await_open().is_some(), &mut retry, load).await? else {
             return Ok(Recovery::Failed);
@@ -83,6 +83,11 @@ impl ActiveRun<'_> {
         };
         never.retain(|(_, it)| !it.may_be_chance && !deployment.stop.is_stopped());
         let may_go_on = may_go_on && never.is_empty();
+        // The built-in targets send any operation on to their leader.
+        if may_go_on && self.spec.target.described().is_some() {
+            let life = |node| deployment.must_serve(node).then(|| deployment.deaths(node));
+            criteria.open_untried(deployment.quiet_since(), life);
+        }
         let has_failing = may_go_on && criteria.open_failing(|node| deployment.must_serve(node));
         let Some(mut failing) = self.retry_if(has_failing, &mut retry, load).await? else {
             return Ok(Recovery::Failed);
@@ -119,14 +124,11 @@ impl ActiveRun<'_> {
         }
         Ok(if !missed.is_empty() && (deployment.stop.is_stopped() || self.room.is_short()) {
             Recovery::Failed
-        } else if let Some(node) = spoilt.filter(|_| !missed.is_empty()) {
+        } else if has_damage && !missed.is_empty() {
             // The others may depend on that node, as the replicas of a primary do.
             self.note_each(BESIDE_DAMAGE, &missed, |what, misses| {
-                format!(
-                    "no {what} succeeds any more ({}); that is a stall, unless it needs the damaged data of {}",
-                    attempts(misses, seconds),
-                    deployment.name(node)
-                )
+                let symptom = format!("no {what} succeeds any more ({})", attempts(misses, seconds));
+                deployment.doubt_of_stall(&symptom).unwrap_or(symptom)
             })
         } else if let Some((criterion, misses)) = missed.iter().find(|it| !is_refused(it)) {
             if !self.serves_new_connections(load).await? {
@@ -157,7 +159,7 @@ impl ActiveRun<'_> {
                 }
             })
         } else if has_clients && !criteria.has_served() {
-            let cause = (!never.is_empty() || !is_virtual && spoilt.is_none()).then_some(NEVER_SERVED);
+            let cause = (!never.is_empty() || !is_virtual && !has_damage).then_some(NEVER_SERVED);
             self.note_undecided(cause, "the probes pass, but no operation has succeeded".into())
         } else if !never.is_empty() {
             self.note_each(NEVER_SERVED, &never, |what, misses| {
@@ -478,23 +480,9 @@ impl ActiveRun<'_> {
         self.tell(failed.note(None, format!("not every node has recovered: {}", who.join("; "))));
     }
 
-    /// Restarts the nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
-    /// exiting, which is as correct, and leaves the restart to an operator too.
     async fn restart_excused(&self) {
-        let deployment = &self.deployment;
-        let may_stop = |node: &usize| deployment.excuses.is_for_data(*node) && deployment.running(*node) > 0;
-        for node in (0..deployment.nodes.len()).filter(may_stop).filter(|_| !self.found) {
-            let name = deployment.name(node);
-            self.note(
-                "warning",
-                format!(
-                    "restarting {name}, which may have stopped serving after a fault of its disk or memory"
-                ),
-            );
-            // If this fails, the node does not recover, and the run says so.
-            if deployment.kill(node).await.is_ok() {
-                deployment.start(node).await.ok();
-            }
+        if !self.found {
+            self.deployment.restart_excused().await;
         }
     }
 }

@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 use squall_cluster::Exit;
 
 use crate::Deployment;
+use crate::described::Restart;
 use crate::failed_start::end_of_log;
 
 /// How long the programs must go without a failure: half as long again as between the last two exits, within these bounds.
 const STAY_UP: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(20));
-/// A program that ends sooner than this after its last exit is not being recycled.
+/// A program that ends this long after its last exit may be recycled, even if it has lived longer before.
 const PLANNED_LIFE_MIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
@@ -26,6 +27,53 @@ struct Failure {
     exit: Exit,
 }
 
+/// An exit after which a node's program is restarted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ending {
+    pub exit: Exit,
+    /// The time since the node's previous exit, for any reason.
+    pub previous: Duration,
+    /// Whether the program has lived much longer before.
+    pub is_cut_short: bool,
+}
+
+/// What a node's exits have shown of its design. A job may end again and again, and so may a server that has done so without any fault.
+#[derive(Debug, Default)]
+pub(crate) struct Habits {
+    has_ports: bool,
+    /// The shortest time between its exits before the first fault.
+    calm_life: Option<Duration>,
+    /// Whether it has ended a life of its usual length with code 0.
+    has_finished: bool,
+}
+
+impl Habits {
+    pub fn of(has_ports: bool) -> Self {
+        Habits { has_ports, ..Habits::default() }
+    }
+
+    /// Learns from an exit in a cluster that has served. `is_calm` says that no fault has begun yet.
+    pub fn learn(&mut self, Ending { exit, previous, is_cut_short }: Ending, is_calm: bool) {
+        if is_calm {
+            self.calm_life = Some(self.calm_life.map_or(previous, |life| life.min(previous)));
+        }
+        self.has_finished |= exit == Exit::Code(0) && (is_calm || !is_cut_short);
+    }
+
+    pub fn is_failure(&self, Ending { exit, previous, .. }: Ending) -> bool {
+        let is_early = match self.has_ports {
+            true => self.calm_life.is_none_or(|life| previous < life * 3 / 4),
+            false => !self.has_finished,
+        };
+        is_early || Restart::OnFailure.after(exit).is_some()
+    }
+
+    fn may_be_planned(&self, Ending { exit, previous, is_cut_short }: Ending) -> bool {
+        let is_sudden = is_cut_short && previous < PLANNED_LIFE_MIN;
+        exit == Exit::Code(0) && (!self.has_ports || self.calm_life.is_some() || !is_sudden)
+    }
+}
+
 /// The latest failure on each node. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CrashLoops(Arc<Mutex<BTreeMap<usize, Failure>>>);
@@ -35,12 +83,11 @@ impl CrashLoops {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a program of this node has failed and will be restarted. The node's `previous` exit, for any reason, was
-    /// so long ago. `has_ended_calmly` says that it has also ended before the first fault.
-    pub fn failed(&self, node: usize, program: &str, exit: Exit, previous: Duration, has_ended_calmly: bool) {
-        let period = (previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
-        let (program, may_be_planned) =
-            (program.to_owned(), exit == Exit::Code(0) && (has_ended_calmly || previous >= PLANNED_LIFE_MIN));
+    /// Notes that a program of this node has failed and will be restarted.
+    pub fn failed(&self, node: usize, program: &str, ending: Ending, habits: &Habits) {
+        let period = (ending.previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
+        let (program, exit, may_be_planned) =
+            (program.to_owned(), ending.exit, habits.may_be_planned(ending));
         self.failures().insert(node, Failure { at: Instant::now(), period, may_be_planned, program, exit });
     }
 

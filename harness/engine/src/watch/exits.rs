@@ -12,10 +12,10 @@ use tokio::task::JoinSet;
 
 use crate::deployment::Deployment;
 use crate::deployment::lifecycle::{self, AfterExit};
-use crate::described::{Restart, UNTESTED};
+use crate::described::UNTESTED;
 use crate::failed_start::last_lines;
 use crate::membership::Standing;
-use crate::watch::crash_loops::CrashLoops;
+use crate::watch::crash_loops::{CrashLoops, Ending, Habits};
 use crate::watch::last_words::LastWords;
 use crate::watch::notes::note_exit;
 use crate::watch::room::Room;
@@ -58,11 +58,11 @@ impl Watched {
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
-        // The shortest time between the exits of a server before the first fault.
-        let mut calm_life: Option<Duration> = None;
+        let mut habits = Habits::of(has_ports);
         let (mut last_exit, mut output) = (Instant::now(), LastWords::default());
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
+            let is_cut_short = deployment.lives[index].is_cut_short(event.at);
             let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
             let after_exit = if event.expected {
                 lifecycle::count_anew(&deployment, index);
@@ -128,16 +128,15 @@ impl Watched {
             // Many services exit until those that they need are up, and rely on their restart policy.
             let delay = if serves { watchdog } else { by_role };
             if let Some(after) = delay.filter(|_| !event.expected) {
-                // A job may end again and again, and so may a server that has done so without any fault.
-                if serves && !deployment.was_harmed() {
-                    calm_life = Some(calm_life.map_or(previous, |life| life.min(previous)));
+                let ending = Ending { exit: event.exit, previous, is_cut_short };
+                if serves {
+                    habits.learn(ending, !deployment.was_harmed());
                 }
-                let is_early = has_ports && calm_life.is_none_or(|life| previous < life * 3 / 4);
-                let failed = is_early || Restart::OnFailure.after(event.exit).is_some();
+                let failed = habits.is_failure(ending);
                 if is_twin {
                     twins.note_restart(index);
                 } else if serves && failed {
-                    crash_loops.failed(index, &event.program, event.exit, previous, calm_life.is_some());
+                    crash_loops.failed(index, &event.program, ending, &habits);
                 }
                 if serves && by_role.is_some() && (failed || has_ports) && !is_told {
                     let (program, name) = (&event.program, node.name());

@@ -334,7 +334,7 @@ impl<'a> Driver<'a> {
         node: Option<usize>,
         limit: Duration,
     ) -> Result<bool, Error> {
-        let (begun, mut backlog) = (Instant::now(), Backlog::default());
+        let (mut begun, mut backlog) = (Instant::now(), Backlog::default());
         let mut others = self.suppliers(command).into_iter().cycle();
         loop {
             let waited = begun.elapsed();
@@ -353,7 +353,8 @@ impl<'a> Driver<'a> {
             }
             // An `eventually` is expected to fail at first, so only its last try is a result.
             let conclude = |decides| self.ledger.record(&command.name, &execution, decides);
-            let when = match execution.ended {
+            let is_wrong = kind == AGAIN && execution.cause() == Some(Cause::WrongAnswer);
+            let mut when = match execution.ended {
                 Ended::Passed if kind == EVENTUALLY && traffic.is_only_refusals() => {
                     self.judge.expect(kind, &command.name, ONLY_REFUSED);
                     return Ok(false);
@@ -366,9 +367,7 @@ impl<'a> Driver<'a> {
                     }
                     return Ok(true);
                 }
-                _ if kind == AGAIN && execution.cause() == Some(Cause::WrongAnswer) => {
-                    Some(" after recovery".to_owned())
-                }
+                _ if is_wrong => Some(" after recovery".to_owned()),
                 Ended::Failed(_) => match backlog.after(waited, limit, &execution.output, 0) {
                     Prospect::TryAgain => None,
                     Prospect::Stuck => Some(format!(", still {} s after recovery", waited.as_secs())),
@@ -392,6 +391,16 @@ impl<'a> Driver<'a> {
                     (begun.elapsed() >= limit).then(String::new)
                 }
             };
+            let (on, is_stalled) = (&self.executor.on, when.is_some() && !is_wrong);
+            if is_stalled && on.restart_for_check().await {
+                (when, begun, backlog) = (None, Instant::now(), Backlog::default());
+            } else if let Some(why) = on.doubt_of_stall(&execution.summary()).filter(|_| is_stalled) {
+                conclude(false);
+                self.is_draining.fetch_or(kind == EVENTUALLY, Ordering::Relaxed);
+                self.judge.count_kill(&command.name, &execution);
+                self.judge.expect(if kind == AGAIN { FINALLY } else { kind }, &command.name, &why);
+                return Ok(false);
+            }
             if when.is_some() && self.may_lack_work(&execution) && !traffic.is_only_refusals() {
                 conclude(false);
                 self.judge.count_kill(&command.name, &execution);

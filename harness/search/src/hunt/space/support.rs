@@ -16,7 +16,7 @@ use squall_engine::vary::TargetVariations;
 use squall_facts::faults::{CRASHES, Trait};
 
 use super::catalog::{self, Catalog, Supported};
-use super::dice::{Choices, Dice, SPECIAL, plain};
+use super::dice::{Choices, Dice, SPECIAL};
 use super::faults::Faults;
 use super::fixed::{Fixed, Open};
 use super::request::{SIZE, SWEEP, Track};
@@ -153,15 +153,11 @@ impl Support {
 
     /// Whether the target with these options promises nothing under the fault or workload `name`.
     fn leaves_out(&self, name: &str, target: &Choice) -> bool {
-        let applies = |(option, value): &(String, String)| {
-            target.options.get(option).is_some_and(|v| plain(v) == *value)
-        };
-        self.declared.left_out.iter().any(|out| out.name == name && out.when.as_ref().is_none_or(applies))
+        self.declared.leaves_out(name, &target.options)
     }
 
     fn survives(&self, fault: &Supported, target: &Choice) -> bool {
-        let is_crash = fault.harms().any(|harm| harm == "kill") && fault.name != "stop";
-        !fault.harms().chain(is_crash.then_some(CRASHES)).any(|harm| self.leaves_out(harm, target))
+        self.declared.survives(fault.name, &fault.variations, &target.options)
     }
 
     /// The faults that a hunt can aim at a role of a run that has so many `replicas`, or at all its nodes.

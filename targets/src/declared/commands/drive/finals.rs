@@ -31,15 +31,9 @@ impl Driver<'_> {
         let Some(execution) = self.alone(command, None).await? else { return Ok(()) };
         if self.is_outage(&execution)
             && self.executor.on.was_harmed()
-            && let Some(later) = self.after_outage(command, limit).await?
+            && let Some(why) = self.excuse_of_outage(command, &execution, limit).await?
         {
             self.ledger.record(&command.name, &execution, false);
-            let why = format!(
-                "the probes had passed, but it met an outage that ended by itself ({}; later {}); let `ready` or `healed` send a \
-                 request, or let the command try again",
-                execution.summary(),
-                later.summary()
-            );
             self.judge.expect(FINALLY, &command.name, &why);
             return Ok(());
         }
@@ -68,6 +62,34 @@ impl Driver<'_> {
                 Some(Cause::WrongAnswer) if !is_default => false,
                 _ => !failures.is_empty() && failures.iter().all(|it| Sign::ends_in_outage(it)),
             }
+    }
+
+    /// Why a correct system may have given the `first` execution an outage.
+    async fn excuse_of_outage(
+        &self,
+        command: &TestCommand,
+        first: &Execution,
+        limit: Duration,
+    ) -> Result<Option<String>, Error> {
+        let (on, first) = (&self.executor.on, first.summary());
+        let met = |end: &str, later: Execution| {
+            format!(
+                "the probes had passed, but it met an outage that ended {end} ({first}; later {})",
+                later.summary()
+            )
+        };
+        if let Some(later) = self.after_outage(command, limit).await? {
+            let advice = "let `ready` or `healed` send a request, or let the command try again";
+            return Ok(Some(format!("{}; {advice}", met("by itself", later))));
+        } else if on.restart_for_check().await
+            && let Some(later) = self.after_outage(command, limit).await?
+        {
+            return Ok(Some(format!(
+                "{}; let `ready` or `healed` send a request",
+                met("with a restart", later)
+            )));
+        }
+        Ok(on.doubt_of_stall(&first))
     }
 
     /// The first execution that is served within `limit`, as by a system that opens its port before it has loaded its data.

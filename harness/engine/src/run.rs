@@ -466,6 +466,7 @@ impl<'a> ActiveRun<'a> {
         } else {
             for node in 0..self.deployment.nodes.len() {
                 self.spec.target.bring_up(node, &self.deployment).await?;
+                self.deployment.lives[node].begin_first();
             }
             self.spec.target.bootstrap(&self.deployment).await?;
         }

@@ -132,13 +132,15 @@ def aimed(dice: Dice, name: str) -> str | Map:
 
 def draw_campaign(dice: Dice, project: Project) -> None:
     is_brief = dice["trial"] == "replay"
+    # A consumer that waits can take up all of a brief run, which then hardly writes.
+    is_short = is_brief and dice["consumer"] != "waits"
     campaign = project.campaign = {
         "provider": dice["provider"],
         "seed": int(dice["seed"]),
         "targets": [file_name(dice)],
         "warm_up": "1s",
         "time_limit": "3s"
-        if is_brief
+        if is_short
         else "40s"
         if dice["delay"] == "15000"
         else "14s",

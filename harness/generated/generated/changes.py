@@ -58,6 +58,25 @@ def kill_an_application(at: str, keys: Map) -> Change:
     return change
 
 
+def stall_after_a_disk_error(dice: Dice, project: Project) -> None:
+    """The store stops answering instead of exiting, which is as correct."""
+    project.bug["stops"] = "stall"
+    error = {"disk-error": {"share": 1}}
+    # A test that gets no result from the first fault on is unknown, so a harmless one comes first.
+    project.campaign["schedule"] = [
+        {"at": "1s", "for": "300ms", "fault": "pause", "on": "db"},
+        {"at": "9s", "for": "4s", "fault": error, "on": "db"},
+    ]
+
+
+def add_a_worker(dice: Dice, project: Project) -> None:
+    """It declares no port, and is killed once."""
+    command = project.store("app", db="{db.address}:7000")
+    project.roles["worker"] = {"command": command, "restart": "always"}
+    kill = {"at": "4s", "for": "500ms", "fault": "kill", "on": "worker"}
+    project.campaign["schedule"] = [kill]
+
+
 def weaken_the_test(dice: Dice, project: Project) -> None:
     if dice["way"] == "client":
         project.top["may_lose"], project.top["promises"] = "any", "read-uncommitted"

@@ -59,6 +59,16 @@ MEMBERS = {
     "fault": "none kill pause delay clock partition",
 }
 APART = {**MEMBERS, "members": "apart", "cluster": "no", "second-digest": "no"}
+#: For a twist that brings its own schedule.
+SCHEDULED = {
+    "trial": "campaign",
+    "provider": "simulated",
+    "form": "roles",
+    "slow": "none",
+    "fault": "none",
+    "schedule": "none",
+    "amendment": "no",
+}
 VARIED = {"form": "roles plain images", "sync": "fsync", "copy": "write"}
 VARY_SYNC = changes.setting("vary.options.sync", ["fsync", "fdatasync"])
 CRASH = {"way": "crash", "may_lose": "no"}
@@ -97,6 +107,12 @@ TWISTS: dict[str, Twist] = {
         },
         LOSES,
         prepare=changes.leave_out_kills,
+        weight=1,
+    ),
+    "loses-before-it-stalls": Twist(
+        {**CHECKED, **SCHEDULED, "aborts": "no", "panics": "no", "members": "none"},
+        LOSES,
+        prepare=changes.stall_after_a_disk_error,
         weight=1,
     ),
     "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
@@ -224,6 +240,12 @@ TWISTS: dict[str, Twist] = {
         needs="kill",
         weight=1,
     ),
+    "worker-keeps-exiting-with-0": Twist(
+        {**SCHEDULED, "apps": "0"},
+        {"bug": "quits", "in": "app", "when": "restarted"},
+        prepare=changes.add_a_worker,
+        weight=1,
+    ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
         {"bug": "segfault", "in": "member"},
@@ -301,16 +323,10 @@ TWISTS: dict[str, Twist] = {
             {
                 **CHECKED,
                 "way": "client own",
-                "trial": "campaign",
-                "provider": "simulated",
-                "form": "roles",
+                **SCHEDULED,
                 "apps": "3",
                 "language": "c",
                 "app-ready": "port",
-                "slow": "none",
-                "fault": "none",
-                "schedule": "none",
-                "amendment": "no",
                 "workload": "set register counter",
             },
             {"bug": bug, "in": "app", "when": "restarted"},
@@ -321,6 +337,7 @@ TWISTS: dict[str, Twist] = {
             ("hangs-with-few-clients", "hangs", "4s", {"concurrency": 2}),
             ("hangs-from-the-start", "hangs", "0s", {"warm_up": "0s"}),
             ("refuses-writes", "no-writes", "4s", {}),
+            ("refuses-writes-at-the-end", "no-writes", "13500ms", {"rate": 20}),
         )
     },
     "bad-first-start": Twist(

@@ -33,7 +33,18 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 89] = [
+const NIGHTLY: [(&str, &str, &str); 92] = [
+    (
+        "stall_after_a_disk_error",
+        "1-4",
+        "twist=loses-before-it-stalls way=commands ready=port apps=0 seeded=no",
+    ),
+    ("worker_that_exits_with_0", "1-2", "twist=worker-keeps-exiting-with-0 members=none"),
+    (
+        "writes_refused_at_the_end",
+        "1-6",
+        "twist=one-application-refuses-writes-at-the-end members=none workload=register",
+    ),
     ("left_out_kills", "1-3", "twist=loses-in-memory trial=run"),
     (
         "restarts_of_a_slow_starter",

@@ -30,6 +30,11 @@ impl Life {
         self.times().begun = Some(Instant::now());
     }
 
+    /// A target may do the first start by itself.
+    pub fn begin_first(&self) {
+        self.times().begun.get_or_insert_with(Instant::now);
+    }
+
     /// An exit may be reported after the next start, so it brings its own time.
     pub fn end(&self, at: Instant) {
         let times = &mut *self.times();

@@ -45,6 +45,7 @@ static void panic(const char *message) {
 
 void die(const char *what) {
     dprintf(2, "stopping: %s: %s\n", what, strerror(errno));
+    while (is("stops", "stall")) pause();
     if (is("stops", "abort")) abort();
     if (is("stops", "panic")) panic(strerror(errno));
     _exit(1);

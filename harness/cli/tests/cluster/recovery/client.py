@@ -1,5 +1,7 @@
 """Writes and reads, with a timeout that is shorter than squall's."""
 
+import sys
+
 import squall
 
 
@@ -20,6 +22,15 @@ def add(node, op):
 @squall.operation(read_only=True)
 def ping(node, op):
     ask(node, "ping")
+
+
+if sys.argv[1] == "lags":
+
+    @squall.eventually("no work is left")
+    def is_idle(node, history):
+        with node.socket(timeout=0.5) as server:
+            server.sendall(b"idle\n")
+            return server.recv(2) == b"ok"
 
 
 squall.main()

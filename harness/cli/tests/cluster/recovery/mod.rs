@@ -18,7 +18,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 6] = [
+const CASES: [Case; 9] = [
     Case {
         name: "restarts_a_database_that_only_others_find_stopped",
         fronts: 1,
@@ -67,6 +67,30 @@ const CASES: [Case; 6] = [
         code: 2,
         words: "by design",
     },
+    Case {
+        name: "doubts_quick_exits_of_a_program_that_never_lived_longer",
+        fronts: 1,
+        habit: "recycles-soon",
+        step: "{at: 0s, fault: pause, on: db, for: 500ms}",
+        code: 2,
+        words: "by design",
+    },
+    Case {
+        name: "restarts_a_database_for_a_check_that_stays_false",
+        fronts: 0,
+        habit: "lags",
+        step: "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}",
+        code: 0,
+        words: "restarting db",
+    },
+    Case {
+        name: "doubts_a_check_that_stays_false_beside_damaged_data",
+        fronts: 0,
+        habit: "lags",
+        step: DAMAGE,
+        code: 2,
+        words: "it stays false",
+    },
 ];
 
 pub fn tests() -> Vec<Test> {
@@ -82,7 +106,7 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     let role = |part: &str, more: &str| {
         format!("  {part}: {{{}, ports: {{client: 7000}}, restart: always, {more}}}\n", command(part))
     };
-    let mut target = "name: shop\nclient: {command: [python3, client.py]}\nroles:\n".to_owned();
+    let mut target = format!("name: shop\nclient: {{command: [python3, client.py, {habit}]}}\nroles:\n");
     target += &role("db", &format!("ready: {{port: client}}, clients: {}", fronts == 0));
     if fronts > 0 {
         let ready = "ready: {http: /health, port: client}";

@@ -31,7 +31,9 @@ class Database:
                 os.fsync(self.journal)
             except OSError:
                 self.refuses = True
-        return b"no" if self.refuses else b"ok"
+        # A database that lags only stops its work in the background.
+        is_refused = self.refuses and (HABIT != "lags" or request == b"idle")
+        return b"no" if is_refused else b"ok"
 
 
 def forward(request):
@@ -62,11 +64,11 @@ class Server(socketserver.ThreadingTCPServer):
 
 
 def recycle():
-    time.sleep(8)
+    time.sleep(8 if HABIT == "recycles" else 3)
     os._exit(0)
 
 
 ANSWER = Database().answer if PART == "db" else forward
-if HABIT == "recycles":
+if HABIT.startswith("recycles"):
     threading.Thread(target=recycle).start()
 Server(("", 7000), Handler).serve_forever()

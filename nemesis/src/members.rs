@@ -165,7 +165,7 @@ impl Fault for Membership {
             return shrink(on, node).await;
         }
         // A node that learns that it was removed may end by itself.
-        deployment.excuses.begin(on.id, node);
+        deployment.excuses.begin_for_membership(on.id, node);
         let standing = membership::remove(deployment, node, REMOVE_LIMIT).await?;
         match standing {
             Standing::Out if kind == Kind::Demote => {
@@ -249,7 +249,7 @@ async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error
         .filter(|node| *node != leader && deployment.roll.standing(*node) == Standing::Member)
         .collect();
     for &node in &others {
-        deployment.excuses.begin(on.id, node);
+        deployment.excuses.begin_for_membership(on.id, node);
     }
     let agreed = membership::ask_removals(deployment, leader, &others).await?;
     let (who, all) = (deployment.name(leader), names(deployment, &others));

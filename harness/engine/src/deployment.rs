@@ -661,7 +661,10 @@ impl Deployment {
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
     #[doc(hidden)]
     pub fn announce_harm(&self) {
-        self.traffic_before_harm.get_or_init(|| crate::watch::traffic::count(self).unwrap_or_default());
+        self.traffic_before_harm.get_or_init(|| {
+            self.lives.iter().for_each(life::Life::note_first_fault);
+            crate::watch::traffic::count(self).unwrap_or_default()
+        });
     }
 
     /// The same for a fault of this kind, which also ends a quiet time.

@@ -506,7 +506,7 @@ impl Task {
         if let Some(deployment) = &self.observer {
             let attempt = Attempt {
                 node: worker.at,
-                life: deployment.deaths(worker.at),
+                life: deployment.lives[worker.at].number(),
                 is_calm: !deployment.was_harmed(),
                 began_calmly,
                 quiet_since: quiet_since.filter(|_| deployment.quiet_since() == quiet_since),

@@ -45,7 +45,7 @@ const NIGHTLY: [(&str, &str, &str); 92] = [
         "1-6",
         "twist=one-application-refuses-writes-at-the-end members=none workload=register",
     ),
-    ("left_out_kills", "1-3", "twist=loses-in-memory trial=run"),
+    ("left_out_kills", "1-3", "twist=loses-in-memory trial=run handed-on=no"),
     (
         "restarts_of_a_slow_starter",
         "1-6",

@@ -21,8 +21,8 @@ struct Inner {
     periods: BTreeMap<usize, Vec<(Instant, Option<Instant>)>>,
     /// When each node's data was first spoilt.
     spoilt: BTreeMap<usize, Instant>,
-    /// The nodes of which only calls on sockets have failed.
-    only_sockets: BTreeSet<usize>,
+    /// The nodes whose data no fault has touched, with the last reason that they had instead.
+    other_reasons: BTreeMap<usize, &'static str>,
     /// The nodes whose next excused exit is followed by a start.
     restarts: BTreeSet<usize>,
     /// When each node was first excused.
@@ -42,7 +42,7 @@ impl Excuses {
             let ids = inner.now.entry(node).or_default();
             inner.periods.entry(node).or_default().extend(ids.is_empty().then(|| (Instant::now(), None)));
             ids.insert(id);
-            inner.only_sockets.remove(&node);
+            inner.other_reasons.remove(&node);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
@@ -50,14 +50,30 @@ impl Excuses {
     /// Like [`Excuses::begin`], for an error of a socket. The program may exit, but has no data to protect by staying deaf.
     #[doc(hidden)]
     pub fn begin_for_sockets(&self, id: u32, node: usize) {
+        self.begin_without_data(id, node, " after an error of a socket");
+    }
+
+    /// The same for a node that leaves or joins its cluster.
+    #[doc(hidden)]
+    pub fn begin_for_membership(&self, id: u32, node: usize) {
+        self.begin_without_data(id, node, " while its membership changed");
+    }
+
+    fn begin_without_data(&self, id: u32, node: usize, reason: &'static str) {
         let is_first = !self.is_for_data(node);
         self.begin(id, node);
-        self.with(|inner| inner.only_sockets.extend(is_first.then_some(node)));
+        self.with(|inner| inner.other_reasons.extend(is_first.then_some((node, reason))));
+    }
+
+    /// The end of a sentence that says why an excused node may give up.
+    pub(crate) fn reason(&self, node: usize) -> &'static str {
+        let other = self.with(|inner| inner.other_reasons.get(&node).copied());
+        other.filter(|_| !self.is_spoilt(node)).unwrap_or(" after a fault of its disk or memory")
     }
 
     /// Whether a node's disk or memory has ever had a fault.
     pub(crate) fn is_for_data(&self, node: usize) -> bool {
-        self.is_spoilt(node) || self.ever(node) && !self.with(|inner| inner.only_sockets.contains(&node))
+        self.is_spoilt(node) || self.ever(node) && !self.with(|inner| inner.other_reasons.contains_key(&node))
     }
 
     /// It does so no longer.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use squall_facts::notes::plain;
+use squall_facts::notes::{Recovered, plain};
 
 use crate::deployment::Deployment;
 
@@ -47,6 +47,19 @@ impl Deployment {
         // One that does not come back fails the check.
         _ = tokio::time::timeout(self.ready_limit, ready).await;
         !nodes.is_empty()
+    }
+
+    /// Leaves the recovery undecided because the check `name` has become true only after that restart, and returns why. The restart may
+    /// also have cured another node, by closing its connections.
+    #[doc(hidden)]
+    pub fn doubt_cure(&self, name: &str) -> String {
+        let why = format!(
+            "`{name}` became true only after the restart of a node whose disk or memory had failed; if that node stops working by design, \
+             let its `ready` or `healed` fail then"
+        );
+        let cause = format!("needs-restart/{name}");
+        self.recorder.tell(Recovered { cause: Some(&cause), ..Recovered::default() }.note(None, &why));
+        why
     }
 
     /// Why a stall that shows as `symptom` is no violation, if a node has damaged data.

@@ -11,8 +11,9 @@ pub(crate) struct Life(Mutex<Times>);
 struct Times {
     begun: Option<Instant>,
     ended: Option<Instant>,
-    /// The longest time from a start to an exit.
-    longest: Duration,
+    restarts: u64,
+    /// For how long it had run when the first fault began. Later, a fault may prolong a life.
+    calm_age: Duration,
 }
 
 impl Times {
@@ -27,7 +28,18 @@ impl Life {
     }
 
     pub fn begin(&self) {
-        self.times().begun = Some(Instant::now());
+        let times = &mut *self.times();
+        (times.begun, times.restarts) = (Some(Instant::now()), times.restarts + 1);
+    }
+
+    /// A number that grows with each restart, whatever has caused it.
+    pub fn number(&self) -> u64 {
+        self.times().restarts
+    }
+
+    pub(super) fn note_first_fault(&self) {
+        let times = &mut *self.times();
+        times.calm_age = times.age(Instant::now());
     }
 
     /// A target may do the first start by itself.
@@ -38,13 +50,13 @@ impl Life {
     /// An exit may be reported after the next start, so it brings its own time.
     pub fn end(&self, at: Instant) {
         let times = &mut *self.times();
-        (times.ended, times.longest) = (Some(at).max(times.ended), times.age(at).max(times.longest));
+        times.ended = Some(at).max(times.ended);
     }
 
-    /// Whether an exit at this time ends a life of less than half of the node's longest.
+    /// Whether an exit at this time ends a life of less than half of the node's age at the first fault.
     pub fn is_cut_short(&self, at: Instant) -> bool {
         let times = self.times();
-        2 * times.age(at) < times.longest
+        2 * times.age(at) < times.calm_age
     }
 
     /// An exit that is not reported yet has only just happened.

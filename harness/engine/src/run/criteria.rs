@@ -45,7 +45,7 @@ impl Criterion {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Attempt {
     pub node: usize,
-    /// Tells the node's lives apart: it grows with each restart by a fault.
+    /// Tells the node's lives apart: it grows with each restart.
     pub life: u64,
     /// Whether no fault has begun yet.
     pub is_calm: bool,

@@ -85,7 +85,7 @@ impl ActiveRun<'_> {
         let may_go_on = may_go_on && never.is_empty();
         // The built-in targets send any operation on to their leader.
         if may_go_on && self.spec.target.described().is_some() {
-            let life = |node| deployment.must_serve(node).then(|| deployment.deaths(node));
+            let life = |node: usize| deployment.must_serve(node).then(|| deployment.lives[node].number());
             criteria.open_untried(deployment.quiet_since(), life);
         }
         let has_failing = may_go_on && criteria.open_failing(|node| deployment.must_serve(node));

@@ -33,7 +33,7 @@ pub(crate) struct Ending {
     pub exit: Exit,
     /// The time since the node's previous exit, for any reason.
     pub previous: Duration,
-    /// Whether the program has lived much longer before.
+    /// Whether the program had lived much longer before the first fault.
     pub is_cut_short: bool,
 }
 
@@ -43,8 +43,6 @@ pub(crate) struct Habits {
     has_ports: bool,
     /// The shortest time between its exits before the first fault.
     calm_life: Option<Duration>,
-    /// Whether it has ended a life of its usual length with code 0.
-    has_finished: bool,
 }
 
 impl Habits {
@@ -52,18 +50,20 @@ impl Habits {
         Habits { has_ports, ..Habits::default() }
     }
 
-    /// Learns from an exit in a cluster that has served. `is_calm` says that no fault has begun yet.
-    pub fn learn(&mut self, Ending { exit, previous, is_cut_short }: Ending, is_calm: bool) {
-        if is_calm {
-            self.calm_life = Some(self.calm_life.map_or(previous, |life| life.min(previous)));
-        }
-        self.has_finished |= exit == Exit::Code(0) && (is_calm || !is_cut_short);
+    /// Learns from an exit before the first fault.
+    pub fn learn(&mut self, Ending { previous, .. }: Ending) {
+        self.calm_life = Some(self.calm_life.map_or(previous, |life| life.min(previous)));
     }
 
-    pub fn is_failure(&self, Ending { exit, previous, .. }: Ending) -> bool {
-        let is_early = match self.has_ports {
-            true => self.calm_life.is_none_or(|life| previous < life * 3 / 4),
-            false => !self.has_finished,
+    /// Whether its exits with 0 need no warning.
+    pub fn is_job(&self) -> bool {
+        !self.has_ports && self.calm_life.is_some()
+    }
+
+    pub fn is_failure(&self, Ending { exit, previous, is_cut_short }: Ending) -> bool {
+        let is_early = match self.calm_life {
+            Some(life) => self.has_ports && previous < life * 3 / 4,
+            None => self.has_ports || is_cut_short,
         };
         is_early || Restart::OnFailure.after(exit).is_some()
     }

@@ -129,8 +129,8 @@ impl Watched {
             let delay = if serves { watchdog } else { by_role };
             if let Some(after) = delay.filter(|_| !event.expected) {
                 let ending = Ending { exit: event.exit, previous, is_cut_short };
-                if serves {
-                    habits.learn(ending, !deployment.was_harmed());
+                if serves && !deployment.was_harmed() {
+                    habits.learn(ending);
                 }
                 let failed = habits.is_failure(ending);
                 if is_twin {
@@ -138,7 +138,7 @@ impl Watched {
                 } else if serves && failed {
                     crash_loops.failed(index, &event.program, ending, &habits);
                 }
-                if serves && by_role.is_some() && (failed || has_ports) && !is_told {
+                if serves && by_role.is_some() && (failed || !habits.is_job()) && !is_told {
                     let (program, name) = (&event.program, node.name());
                     let why = message.map(|it| format!(" ({it})")).unwrap_or_default();
                     let text =

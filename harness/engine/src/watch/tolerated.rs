@@ -37,11 +37,8 @@ pub(super) fn reason_to_abort(
     at: Instant,
     serves: bool,
 ) -> Option<&'static str> {
-    let is_excused = deployment.excuses.at(node, at);
-    if is_excused && deployment.excuses.is_for_data(node) {
-        Some(" after a fault of its disk or memory")
-    } else if is_excused {
-        Some(" after an error of a socket")
+    if deployment.excuses.at(node, at) {
+        Some(deployment.excuses.reason(node))
     } else if deployment.roll.standing(node) != Standing::Member {
         Some(" while it was no member")
     } else {

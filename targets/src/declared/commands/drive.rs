@@ -335,7 +335,7 @@ impl<'a> Driver<'a> {
         limit: Duration,
     ) -> Result<bool, Error> {
         let (mut begun, mut backlog) = (Instant::now(), Backlog::default());
-        let mut others = self.suppliers(command).into_iter().cycle();
+        let (mut others, mut has_restarted) = (self.suppliers(command).into_iter().cycle(), false);
         loop {
             let waited = begun.elapsed();
             let traffic = TrafficSince::now(&self.executor.on);
@@ -357,6 +357,12 @@ impl<'a> Driver<'a> {
             let mut when = match execution.ended {
                 Ended::Passed if kind == EVENTUALLY && traffic.is_only_refusals() => {
                     self.judge.expect(kind, &command.name, ONLY_REFUSED);
+                    return Ok(false);
+                }
+                Ended::Passed if kind == EVENTUALLY && has_restarted => {
+                    conclude(true);
+                    self.is_draining.store(true, Ordering::Relaxed);
+                    self.judge.expect(kind, &command.name, &self.executor.on.doubt_cure(&command.name));
                     return Ok(false);
                 }
                 Ended::Passed => {
@@ -393,7 +399,7 @@ impl<'a> Driver<'a> {
             };
             let (on, is_stalled) = (&self.executor.on, when.is_some() && !is_wrong);
             if is_stalled && on.restart_for_check().await {
-                (when, begun, backlog) = (None, Instant::now(), Backlog::default());
+                (when, begun, backlog, has_restarted) = (None, Instant::now(), Backlog::default(), true);
             } else if let Some(why) = on.doubt_of_stall(&execution.summary()).filter(|_| is_stalled) {
                 conclude(false);
                 self.is_draining.fetch_or(kind == EVENTUALLY, Ordering::Relaxed);

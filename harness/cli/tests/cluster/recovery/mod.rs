@@ -76,12 +76,12 @@ const CASES: [Case; 9] = [
         words: "by design",
     },
     Case {
-        name: "restarts_a_database_for_a_check_that_stays_false",
+        name: "doubts_a_check_that_needs_a_restart",
         fronts: 0,
         habit: "lags",
         step: "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}",
-        code: 0,
-        words: "restarting db",
+        code: 2,
+        words: "only after the restart",
     },
     Case {
         name: "doubts_a_check_that_stays_false_beside_damaged_data",

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use squall_engine::Error;
 use squall_engine::described::TrafficSince;
 
+use super::steadiness::names_server_error;
 use super::{Driver, ONLY_REFUSED};
 use crate::declared::backlog::TOO_EARLY;
 use crate::declared::commands::execute::{Ended, Execution};
@@ -29,9 +30,8 @@ impl Driver<'_> {
         }
         let (traffic, begun) = (TrafficSince::now(&self.executor.on), Instant::now());
         let Some(execution) = self.alone(command, None).await? else { return Ok(()) };
-        if self.is_outage(&execution)
-            && self.executor.on.was_harmed()
-            && let Some(why) = self.excuse_of_outage(command, &execution, limit).await?
+        if self.executor.on.was_harmed()
+            && let Some(why) = self.excuse(command, &execution, limit).await?
         {
             self.ledger.record(&command.name, &execution, false);
             self.judge.expect(FINALLY, &command.name, &why);
@@ -64,32 +64,33 @@ impl Driver<'_> {
             }
     }
 
-    /// Why a correct system may have given the `first` execution an outage.
-    async fn excuse_of_outage(
+    /// Why a correct system may have let the `first` execution fail.
+    async fn excuse(
         &self,
         command: &TestCommand,
         first: &Execution,
         limit: Duration,
     ) -> Result<Option<String>, Error> {
-        let (on, first) = (&self.executor.on, first.summary());
-        let met = |end: &str, later: Execution| {
-            format!(
-                "the probes had passed, but it met an outage that ended {end} ({first}; later {})",
+        let (on, is_outage, summary) = (&self.executor.on, self.is_outage(first), first.summary());
+        let is_unclear = matches!(first.ended, Ended::Failed(_)) && first.cause() != Some(Cause::WrongAnswer);
+        if is_outage && let Some(later) = self.after_outage(command, limit).await? {
+            return Ok(Some(format!(
+                "the probes had passed, but it met an outage that ended by itself ({summary}; later {}); let `ready` or `healed` send a \
+                 request, or let the command try again",
                 later.summary()
-            )
-        };
-        if let Some(later) = self.after_outage(command, limit).await? {
-            let advice = "let `ready` or `healed` send a request, or let the command try again";
-            return Ok(Some(format!("{}; {advice}", met("by itself", later))));
-        } else if on.restart_for_check().await
-            && let Some(later) = self.after_outage(command, limit).await?
+            )));
+        } else if (is_outage || is_unclear)
+            && on.restart_for_check().await
+            && self
+                .after_outage(command, limit)
+                .await?
+                .is_some_and(|later| is_outage || later.ended == Ended::Passed)
         {
             return Ok(Some(format!(
-                "{}; let `ready` or `healed` send a request",
-                met("with a restart", later)
+                "it failed until a node whose disk or memory had failed was restarted ({summary}); let `ready` or `healed` send a request"
             )));
         }
-        Ok(on.doubt_of_stall(&first))
+        Ok(on.doubt_of_stall(&summary).filter(|_| is_outage || is_unclear && names_server_error(first)))
     }
 
     /// The first execution that is served within `limit`, as by a system that opens its port before it has loaded its data.

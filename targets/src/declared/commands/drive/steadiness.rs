@@ -67,12 +67,17 @@ fn is_unserved(execution: &Execution) -> bool {
     match (execution.ended, execution.cause()) {
         (Ended::TimedOut, _) | (Ended::Failed(_), Some(Cause::Outage)) => true,
         (Ended::Failed(_), Some(Cause::Excused)) => {
-            let output = execution.output.to_lowercase().replace(':', "");
-            let errors = ["http 500", "status 500", "code 500", "error 500", "internal server error"];
-            !execution.may_be_refused() || errors.iter().any(|it| output.contains(it))
+            !execution.may_be_refused() || names_server_error(execution)
         }
         _ => false,
     }
+}
+
+pub(super) fn names_server_error(execution: &Execution) -> bool {
+    let output = execution.output.to_lowercase().replace(':', "");
+    ["http 500", "status 500", "code 500", "error 500", "internal server error"]
+        .iter()
+        .any(|it| output.contains(it))
 }
 
 impl Driver<'_> {

@@ -68,9 +68,15 @@ class Trial:
             if not is_replay:
                 colour = self.sound() if twin == "sound" else self.broken()
                 setattr(self.outcome, twin, colour)
-            if self.has_leaked("replay" if is_replay else twin):
+            folder = "replay" if is_replay else twin
+            if self.has_leaked(folder) or self.has_panicked(folder):
                 setattr(self.outcome, twin, "wrong")
         return self.outcome
+
+    def has_panicked(self, twin: str) -> bool:
+        """Whether squall has reported a bug of its own. A hunt can pass although a few of its runs broke so."""
+        transcript = (self.folder / twin / "transcript.txt").read_bytes()
+        return b"internal error at " in transcript
 
     def has_leaked(self, twin: str) -> bool:
         """Whether a planted secret is in squall's output or in a folder that it has made."""

@@ -33,7 +33,17 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 92] = [
+const NIGHTLY: [(&str, &str, &str); 94] = [
+    (
+        "panic_while_others_start",
+        "1-2",
+        "twist=panic-under-restart trial=hunt slow=app delay=2000 apps=1 members=none shrinks=no",
+    ),
+    (
+        "requests_of_a_job",
+        "2",
+        "twist=repeats trial=hunt seeded=yes migration=yes apps=1 members=none shrinks=no",
+    ),
     (
         "stall_after_a_disk_error",
         "1-4",

@@ -47,9 +47,16 @@ impl Deployment {
         format!("requests on the connections {} that {why}", self.between(ends))
     }
 
+    /// A job's host is no part of the cluster, so no fault looks into its connections.
+    fn is_of_job(&self, Ends { from, to, .. }: Ends) -> bool {
+        from.unwrap_or(0).max(to) >= self.nodes.len()
+    }
+
     fn between(&self, Ends { from, to, port }: Ends) -> String {
-        let name = |node: usize| {
-            role_of(&*self.target, node).map_or_else(|| self.name(node), |role| role.name.clone())
+        let name = |node: usize| match role_of(&*self.target, node) {
+            Some(role) => role.name.clone(),
+            None if node < self.nodes.len() => self.name(node),
+            None => self.job_hosts[node - self.nodes.len()].name().to_owned(),
         };
         format!("from {} to {}:{port}", from.map_or_else(|| "clients".to_owned(), name), name(to))
     }
@@ -113,9 +120,8 @@ async fn serve(
 ) {
     let Ok(server) = server.await else { return drop(client.set_zero_linger()) };
     let from = if let Endpoint::Node(node) = from { Some(node) } else { None };
-    // A job's host is no part of the cluster, so no fault looks into its connections.
-    let is_of_job = from.unwrap_or(0).max(to) >= deployment.nodes.len();
-    let described = deployment.target.described().filter(|_| !is_of_job);
+    let ends = Ends { from, to, port: address.port() };
+    let described = deployment.target.described().filter(|_| !deployment.is_of_job(ends));
     let keys =
         |node| described.zip(node).map(|(it, node)| it.tls(node, &deployment.layout)).unwrap_or_default();
     let ([of_client, _], [_, of_server]) = (keys(from), keys(Some(to)));
@@ -124,7 +130,6 @@ async fn serve(
         let net = net.clone();
         Box::pin(async move { net.connect(slot, address).await })
     });
-    let ends = Ends { from, to, port: address.port() };
     relay(client, server, Surroundings { board, ends, keys: [of_client, of_server], dial, unacknowledged })
         .await;
     if let Err(e) = deployment.check_proxy() {
@@ -156,10 +161,14 @@ pub(crate) fn heal(deployment: &Deployment) -> Result<(), Error> {
     let (undecoded, opaque) = board
         .opaque()
         .into_iter()
-        .filter(|(ends, _)| ends.from.is_some_and(|it| role(it) != role(ends.to)))
+        .filter(|(ends, _)| {
+            !deployment.is_of_job(*ends) && ends.from.is_some_and(|it| role(it) != role(ends.to))
+        })
         .map(|(ends, why)| (deployment.undecoded(ends, why), ends))
         .unzip();
-    let survey = Survey { requests: board.take_seen(), lookups, undecoded, opaque };
+    let mut requests = board.take_seen();
+    requests.retain(|it| !deployment.is_of_job(it.ends));
+    let survey = Survey { requests, lookups, undecoded, opaque };
     let text = format!("{} requests were decoded", survey.requests.iter().map(|it| it.count).sum::<u64>());
     let data = serde_json::from_value(serde_json::json!(survey)).unwrap_or_default();
     deployment.recorder.tell(Note { data, ..plain(Survey::NOTE, None, text) });

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use squall_cluster::processes::ChildCrash;
-use squall_cluster::{Exit, ExitEvent};
+use squall_cluster::{Endpoint, Exit, ExitEvent};
 use squall_facts::details::Uncaught;
 use squall_facts::notes::{Tolerated, plain};
 
@@ -42,8 +42,21 @@ pub(super) fn reason_to_abort(
     } else if deployment.roll.standing(node) != Standing::Member {
         Some(" while it was no member")
     } else {
-        (!serves).then_some(" while the cluster started")
+        (!serves && !is_self_contained(deployment, node)).then_some(" while the cluster started")
     }
+}
+
+/// Whether a node's only program is seen to have tried no connection to another node, so that it cannot have missed one that starts later.
+fn is_self_contained(deployment: &Deployment, node: usize) -> bool {
+    let Some(connections) = deployment.links().ok().and_then(|links| links.connections().ok()) else {
+        return false;
+    };
+    let is_untried = |other| {
+        let (from, to) = (Endpoint::Node(node), Endpoint::Node(other));
+        connections.accepted(from, to) == Some(0)
+            && connections.received(to, from).is_some_and(|it| it.resets == 0)
+    };
+    deployment.programs(node).len() == 1 && (0..deployment.nodes.len()).all(is_untried)
 }
 
 /// The end of a process on a node.

@@ -251,6 +251,9 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
                 }
                 if H::GRAVE {
                     deployment.excuses.end(on.id, node);
+                    if H::harmed(&disk.counters()) == before {
+                        deployment.excuses.note_no_effect(on.id, node);
+                    }
                     restarted += usize::from(deployment.revive(node).await?);
                 }
             }

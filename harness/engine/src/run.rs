@@ -281,6 +281,8 @@ struct ActiveRun<'a> {
     proxy: JoinSet<()>,
     // Whether the cluster was already running; if so, the run neither starts nor stops it.
     found: bool,
+    /// Whether the recovery has needed a restart that may have cured other nodes.
+    has_restarted_late: AtomicBool,
     // Whether the cluster has served: an exit before that is a failed start, not the target's misbehaviour.
     served: Arc<AtomicBool>,
     survived: crate::watch::survived::Survived,
@@ -343,6 +345,7 @@ impl<'a> ActiveRun<'a> {
             background: JoinSet::new(),
             proxy: JoinSet::new(),
             found,
+            has_restarted_late: AtomicBool::default(),
             served: Arc::default(),
             survived: Default::default(),
             first_start: Duration::ZERO,

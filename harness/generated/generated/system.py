@@ -261,6 +261,12 @@ def add_bystanders(dice: Dice, project: Project) -> None:
     elif side != "none":
         options = {"raftkv": {"snapshot_entries": 100}, "etcd": {"snapshot_count": 100}}
         project.roles["side"] = {"system": side, "options": options[side]}
+    if dice["form"] == "roles" and dice.one_in("poller", 12):
+        # A job that finds no work ends at once, again and again.
+        project.roles["poller"] = {
+            "command": project.store("version"),
+            "restart": "always",
+        }
     if dice.one_in("twins", 12):
         command = server(dice, project, "member", db=database_at(dice))
         project.roles["twin"] = {

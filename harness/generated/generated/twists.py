@@ -69,6 +69,7 @@ SCHEDULED = {
     "schedule": "none",
     "amendment": "no",
 }
+ALONE = {"members": "none", "twins": "no"}
 VARIED = {"form": "roles plain images", "sync": "fsync", "copy": "write"}
 VARY_SYNC = changes.setting("vary.options.sync", ["fsync", "fdatasync"])
 CRASH = {"way": "crash", "may_lose": "no"}
@@ -100,21 +101,24 @@ TWISTS: dict[str, Twist] = {
         {
             **OWN,
             "trial": "run hunt",
+            **ALONE,
             "seeded": "no",
-            "members": "none",
-            "twins": "no",
             "membership": "no",
         },
         LOSES,
         prepare=changes.leave_out_kills,
         weight=1,
     ),
-    "loses-before-it-stalls": Twist(
-        {**CHECKED, **SCHEDULED, "aborts": "no", "panics": "no", "members": "none"},
-        LOSES,
-        prepare=changes.stall_after_a_disk_error,
-        weight=1,
-    ),
+    # Behind an application, only its own probe can show that the store has stopped.
+    **{
+        f"loses-before-it-stalls{name}": Twist(
+            {**CHECKED, **SCHEDULED, **ALONE, "aborts": "no", "panics": "no", **limits},
+            LOSES,
+            prepare=changes.stall_after_a_disk_error,
+            weight=1,
+        )
+        for name, limits in (("", {"apps": "0"}), ("-in-sight", {"ready": "command"}))
+    },
     "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
     "forgets-under-a-weak-promise": Twist(
         {

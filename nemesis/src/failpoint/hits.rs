@@ -156,6 +156,9 @@ impl Victim {
         if action == Action::Error {
             self.stop.stopped().await;
             deployment.excuses.end(id, node);
+            if hits.is_empty() {
+                deployment.excuses.note_no_effect(id, node);
+            }
             deployment.revive(node).await?;
         }
         Ok(hits)

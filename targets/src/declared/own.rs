@@ -212,8 +212,11 @@ impl Evaluator<'_> {
         let mut stuck = self.eventually_with_lies(name, limit).await?;
         if stuck.is_some() && self.on.restart_for_check().await {
             self.client = None;
-            stuck =
-                Some(self.eventually_with_lies(name, limit).await?.ok_or_else(|| self.on.doubt_cure(name))?);
+            stuck = Some(
+                self.eventually_with_lies(name, limit)
+                    .await?
+                    .ok_or_else(|| self.on.doubt_cure(Some(name)))?,
+            );
         }
         let doubt =
             stuck.as_ref().and_then(|it| self.on.doubt_of_stall(&format!("it stays false ({})", it.details)));

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use serde_json::Value as Json;
-use squall_cluster::{Node, Program, ProgramState};
-use squall_engine::described::{Lifecycle, Role};
+use squall_cluster::{Exit, Node, Program, ProgramState};
+use squall_engine::described::{Lifecycle, Restart, Role};
 use squall_engine::protocol::{Layout, LogPattern, Via};
 use squall_engine::{Deployment, Error};
 
@@ -270,9 +270,20 @@ impl Part {
         self.lifecycle(node).is_some_and(Lifecycle::has_finished)
     }
 
+    /// Whether a program is a job between two of its runs, which may be too short for any probe to see.
+    fn is_resting(&self, node: usize, program: &str) -> bool {
+        let role = self.role.as_ref().map(|(roles, place)| &roles[*place]);
+        let state = self.nodes.get().map(|nodes| nodes[node].state(program));
+        role.is_some_and(|role| role.keys.restart == Restart::Always && role.ports.is_empty())
+            && state == Some(ProgramState::Exited(Exit::Code(0)))
+            && !self.lifecycle(node).is_some_and(Lifecycle::has_given_up)
+    }
+
     /// Runs probes. A role may have none, so its programs must also be running.
     async fn passes(&self, probes: &[ProbeOf], node: usize, via: Via<'_>) -> Result<(), Error> {
-        if let Some(program) = self.exited(node).filter(|_| self.role.is_some()) {
+        if let Some(program) =
+            self.exited(node).filter(|it| self.role.is_some() && !self.is_resting(node, it))
+        {
             return Err(Error::Target(format!("`{program}` has exited")));
         }
         for probe in probes {

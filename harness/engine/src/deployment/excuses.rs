@@ -21,7 +21,9 @@ struct Inner {
     periods: BTreeMap<usize, Vec<(Instant, Option<Instant>)>>,
     /// When each node's data was first spoilt.
     spoilt: BTreeMap<usize, Instant>,
-    /// The nodes whose data no fault has touched, with the last reason that they had instead.
+    /// The faults of each node's disk or memory, apart from those that are known to have had no effect.
+    data_faults: BTreeMap<usize, BTreeSet<u32>>,
+    /// The last reason that each node had apart from those.
     other_reasons: BTreeMap<usize, &'static str>,
     /// The nodes whose next excused exit is followed by a start.
     restarts: BTreeSet<usize>,
@@ -38,11 +40,15 @@ impl Excuses {
 
     /// Fault `id` harms a node so that it may give up.
     pub fn begin(&self, id: u32, node: usize) {
+        self.excuse(id, node);
+        self.with(|inner| inner.data_faults.entry(node).or_default().insert(id));
+    }
+
+    fn excuse(&self, id: u32, node: usize) {
         self.with(|inner| {
             let ids = inner.now.entry(node).or_default();
             inner.periods.entry(node).or_default().extend(ids.is_empty().then(|| (Instant::now(), None)));
             ids.insert(id);
-            inner.other_reasons.remove(&node);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
@@ -60,20 +66,26 @@ impl Excuses {
     }
 
     fn begin_without_data(&self, id: u32, node: usize, reason: &'static str) {
-        let is_first = !self.is_for_data(node);
-        self.begin(id, node);
-        self.with(|inner| inner.other_reasons.extend(is_first.then_some((node, reason))));
+        self.excuse(id, node);
+        self.with(|inner| inner.other_reasons.insert(node, reason));
     }
 
     /// The end of a sentence that says why an excused node may give up.
     pub(crate) fn reason(&self, node: usize) -> &'static str {
         let other = self.with(|inner| inner.other_reasons.get(&node).copied());
-        other.filter(|_| !self.is_spoilt(node)).unwrap_or(" after a fault of its disk or memory")
+        other.filter(|_| !self.is_for_data(node)).unwrap_or(" after a fault of its disk or memory")
     }
 
-    /// Whether a node's disk or memory has ever had a fault.
+    /// Whether a fault has ever reached a node's disk or memory.
     pub(crate) fn is_for_data(&self, node: usize) -> bool {
-        self.is_spoilt(node) || self.ever(node) && !self.with(|inner| inner.other_reasons.contains_key(&node))
+        self.is_spoilt(node)
+            || self.with(|inner| inner.data_faults.get(&node).is_some_and(|ids| !ids.is_empty()))
+    }
+
+    /// Fault `id` has failed no call of the node, which therefore has no reason to stop serving.
+    #[doc(hidden)]
+    pub fn note_no_effect(&self, id: u32, node: usize) {
+        self.with(|inner| inner.data_faults.entry(node).or_default().remove(&id));
     }
 
     /// It does so no longer.
@@ -200,6 +212,19 @@ mod tests {
         excuses.end(0, 4);
         assert_eq!(excuses.within_minority(&[2, 3], 5), [2], "spoilt data stays spoilt");
         assert_eq!(excuses.within_minority(&[0], 2), [0usize; 0], "of two nodes none is a minority");
+    }
+
+    #[test]
+    fn only_a_fault_that_reaches_the_data_lets_a_node_stop_serving() {
+        let excuses = Excuses::default();
+        excuses.begin_for_sockets(1, 0);
+        excuses.begin_for_membership(2, 0);
+        excuses.begin(3, 0);
+        excuses.note_no_effect(3, 0);
+        assert!(excuses.now(0) && !excuses.is_for_data(0));
+        excuses.begin(4, 0);
+        excuses.begin_for_sockets(5, 0);
+        assert!(excuses.is_for_data(0));
     }
 
     #[test]

@@ -3,17 +3,46 @@
 
 use std::time::Duration;
 
+use squall_cluster::Endpoint;
 use squall_facts::notes::{Recovered, plain};
 
 use crate::deployment::Deployment;
+use crate::described::role_of;
 
+/// The `cause` of an undecided recovery that has needed such a restart.
+const NEEDS_RESTART: &str = "needs-restart";
 const ASK_EVERY: Duration = Duration::from_millis(250);
 
 impl Deployment {
-    /// Restarts the running nodes that a fault has allowed to stop, and returns them.
-    pub(crate) async fn restart_excused(&self) -> Vec<usize> {
-        let may_stop = |node: &usize| self.excuses.is_for_data(*node) && self.running(*node) > 0;
-        let nodes = Vec::from_iter((0..self.nodes.len()).filter(may_stop));
+    /// The running nodes that a fault has allowed to stop.
+    fn may_have_stopped(&self) -> impl Iterator<Item = usize> {
+        (0..self.nodes.len()).filter(|node| self.excuses.is_for_data(*node) && self.running(*node) > 0)
+    }
+
+    /// Whether their restart may also cure a node of another role, by closing its connections. Success afterwards then shows nothing.
+    #[doc(hidden)]
+    pub fn restart_may_cure_others(&self) -> bool {
+        let role = |node| role_of(&*self.target, node).map(|role| &role.name);
+        let testers = self.target.described().and_then(|it| it.test_hosts()).unwrap_or_default();
+        let connections = self.links().ok().and_then(|links| links.connections().ok());
+        let calls = |from, to| {
+            connections.and_then(|it| it.accepted(Endpoint::Node(from), Endpoint::Node(to))) != Some(0)
+        };
+        let others =
+            || (0..self.nodes.len()).filter(|it| !testers.contains(it) && !self.excuses.is_for_data(*it));
+        self.may_have_stopped()
+            .any(|node| others().any(|other| role(other) != role(node) && calls(other, node)))
+    }
+
+    /// Restarts them at once if a probe of one is `unready`, or no other node can be the cause of a stall.
+    pub(crate) async fn restart_if_to_blame(&self, unready: &[usize]) {
+        if self.may_have_stopped().any(|node| unready.contains(&node)) || !self.restart_may_cure_others() {
+            self.restart_excused().await;
+        }
+    }
+
+    async fn restart_excused(&self) -> Vec<usize> {
+        let nodes = Vec::from_iter(self.may_have_stopped());
         for &node in &nodes {
             let text = format!(
                 "restarting {}, which may have stopped serving after a fault of its disk or memory",
@@ -29,7 +58,7 @@ impl Deployment {
         nodes
     }
 
-    /// The same for a check that keeps failing after the recovery, unless they have had their restart. Waits until they are ready, and
+    /// Restarts them for a check that has failed for its whole limit, unless they have had their restart. Waits until they are ready, and
     /// returns whether the check deserves another try.
     #[doc(hidden)]
     pub async fn restart_for_check(&self) -> bool {
@@ -49,15 +78,15 @@ impl Deployment {
         !nodes.is_empty()
     }
 
-    /// Leaves the recovery undecided because the check `name` has become true only after that restart, and returns why. The restart may
-    /// also have cured another node, by closing its connections.
+    /// Leaves the recovery undecided because the system, or its `check`, has worked only after that restart. Returns why.
     #[doc(hidden)]
-    pub fn doubt_cure(&self, name: &str) -> String {
+    pub fn doubt_cure(&self, check: Option<&str>) -> String {
+        let what = check.map_or("the system recovered".to_owned(), |name| format!("`{name}` passed"));
         let why = format!(
-            "`{name}` became true only after the restart of a node whose disk or memory had failed; if that node stops working by design, \
-             let its `ready` or `healed` fail then"
+            "{what} only after the restart of a node whose disk or memory had failed, which may also have cured another; if that node \
+             stops working by design, let its own `ready` or `healed` fail then"
         );
-        let cause = format!("needs-restart/{name}");
+        let cause = check.map_or(NEEDS_RESTART.to_owned(), |name| format!("{NEEDS_RESTART}/{name}"));
         self.recorder.tell(Recovered { cause: Some(&cause), ..Recovered::default() }.note(None, &why));
         why
     }

@@ -63,6 +63,12 @@ impl Lifecycle {
     pub fn has_finished(&self) -> bool {
         self.has_finished.load(Relaxed)
     }
+
+    /// Whether its program has ended, and will not be restarted.
+    #[doc(hidden)]
+    pub fn has_given_up(&self) -> bool {
+        self.has_given_up.load(Relaxed)
+    }
 }
 
 fn of(deployment: &Deployment, node: usize) -> Option<&Lifecycle> {

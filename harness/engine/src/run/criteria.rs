@@ -265,6 +265,8 @@ impl RecoveryCriteria {
     /// Opens the criteria of the nodes that keep failing while several others serve, and returns whether there are any.
     pub fn open_failing(&self, must_serve: impl Fn(usize) -> bool) -> bool {
         let state = &mut *self.state();
+        // What an earlier round has put down to chance is opened again only if it is still suspicious.
+        state.open.retain(|_, misses| misses.count == 0);
         let owed = state.failing(SUSPICIOUS).into_iter().filter(|it| it.node().is_some_and(&must_serve));
         state.open.extend(owed.map(|criterion| (criterion, Misses::default())));
         !state.open.is_empty()
@@ -272,13 +274,14 @@ impl RecoveryCriteria {
 
     /// Drops the misses that other nodes have had as well, and marks those that are too few to tell. Those of a node stand for its
     /// functions.
-    pub fn retain_failing(&self, missed: &mut Vec<(Criterion, Misses)>) {
+    pub fn only_failing(&self, mut missed: Vec<(Criterion, Misses)>) -> Vec<(Criterion, Misses)> {
         let [suspicious, conclusive] = [SUSPICIOUS, CONCLUSIVE].map(|chance| self.state().failing(chance));
         missed.retain(|(it, _)| suspicious.contains(it));
         missed.iter_mut().for_each(|(it, misses)| misses.may_be_chance = !conclusive.contains(it));
         missed.sort_by_key(|(it, misses)| (it.node(), misses.may_be_chance));
         missed
             .dedup_by(|next, first| matches!(first.0, Criterion::Node(node) if next.0.node() == Some(node)));
+        missed
     }
 
     /// Opens the criteria that were tried and never met, and returns whether there are any. A node may be a standby, and owes nothing.
@@ -406,8 +409,7 @@ mod tests {
             assert!(criteria.missed().is_empty() && criteria.open_failing(|_| true), "{before}");
             criteria.await_open();
             play(&criteria, after, false);
-            let mut missed = criteria.missed();
-            criteria.retain_failing(&mut missed);
+            let mut missed = criteria.only_failing(criteria.missed());
             assert_eq!(missed.pop().map(|it| it.0), expected);
         }
     }
@@ -431,8 +433,7 @@ mod tests {
             assert!(criteria.open_failing(|_| true));
             criteria.await_open();
             play(&criteria, after, false);
-            let mut missed = criteria.missed();
-            criteria.retain_failing(&mut missed);
+            let mut missed = criteria.only_failing(criteria.missed());
             assert_eq!(missed.pop().map(|it| it.1.may_be_chance), Some(may_be_chance), "{after}");
         }
     }

@@ -1,6 +1,7 @@
 //! The phase after healing. A cluster has recovered when its probes pass, the workload succeeds again, and its programs
 //! stay up.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use squall_facts::notes::{Recovered, UNSTEADY, Unready};
@@ -21,6 +22,9 @@ const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
 
 /// How long operations are started in the first round that looks for unanswered ones. Each later round has that much more.
 const ROUND_TIME: Duration = Duration::from_secs(8);
+
+/// How often the nodes are compared with their peers.
+const FAILING_ROUNDS: u32 = 2;
 
 /// The `cause` of an undecided recovery in which something has not worked since the start.
 const NEVER_SERVED: &str = "never-served";
@@ -88,12 +92,17 @@ impl ActiveRun<'_> {
             let life = |node: usize| deployment.must_serve(node).then(|| deployment.lives[node].number());
             criteria.open_untried(deployment.quiet_since(), life);
         }
-        let has_failing = may_go_on && criteria.open_failing(|node| deployment.must_serve(node));
-        let Some(mut failing) = self.retry_if(has_failing, &mut retry, load).await? else {
-            return Ok(Recovery::Failed);
-        };
-        criteria.retain_failing(&mut failing);
-        failing.retain(|_| !deployment.stop.is_stopped());
+        let mut failing = Vec::new();
+        // A node may first fail a rare function while another is being asked.
+        for _ in 0..FAILING_ROUNDS {
+            let has_failing =
+                may_go_on && failing.is_empty() && criteria.open_failing(|node| deployment.must_serve(node));
+            let Some(missed) = self.retry_if(has_failing, &mut retry, load).await? else {
+                return Ok(Recovery::Failed);
+            };
+            failing
+                .extend(criteria.only_failing(missed).into_iter().filter(|_| !deployment.stop.is_stopped()));
+        }
         let (Retry { traffic, mut served, .. }, mut unsteady) = (retry, Vec::new());
         if may_go_on && served.is_some() && failing.is_empty() {
             unsteady = self.wait_until_steady(load, &mut served).await?;
@@ -189,6 +198,9 @@ impl ActiveRun<'_> {
                 self.note_undecided(Some(&format!("{UNSTEADY}/{f}")), why);
             }
             Recovery::Partial
+        } else if self.has_restarted_late.load(Ordering::Relaxed) {
+            deployment.doubt_cure(None);
+            Recovery::Partial
         } else {
             let text = match refuses {
                 true => "the nodes answer again, but refuse to work with damaged data",
@@ -256,8 +268,14 @@ impl ActiveRun<'_> {
         let moves_clients =
             self.spec.workers < self.client_nodes() && missed.iter().all(|(it, _)| it.node().is_none());
         if let Some(met) = criteria.await_open() {
-            self.restart_excused().await;
+            self.restart_if_to_blame(&[]).await;
             load.resume(limit - first_part, &met, moves_clients).await?;
+        }
+        if !criteria.missed().is_empty()
+            && self.restart_at_last().await
+            && let Some(met) = criteria.await_open()
+        {
+            load.resume(limit, &met, moves_clients).await?;
         }
         Ok(criteria.missed())
     }
@@ -299,7 +317,7 @@ impl ActiveRun<'_> {
             } else if is_last {
                 return Ok(unsteady);
             } else if round == 2 {
-                self.restart_excused().await;
+                self.restart_if_to_blame(&[]).await;
             }
             functions = unsteady.into_iter().map(|it| it.f).collect();
             // The first round may only have met stale connections.
@@ -357,7 +375,12 @@ impl ActiveRun<'_> {
 
     /// Returns when the probes passed, or records that they did not within the limit from `begun`. With `must_stay_up`,
     /// no program may fail for a while after that.
-    async fn wait_for_probes(&self, healed: Instant, begun: Instant, must_stay_up: bool) -> Option<Instant> {
+    async fn wait_for_probes(
+        &self,
+        healed: Instant,
+        mut begun: Instant,
+        must_stay_up: bool,
+    ) -> Option<Instant> {
         let deployment = &self.deployment;
         let mut last = vec![String::new(); deployment.nodes.len()];
         let (mut restarted, mut has_relapsed, mut is_late) = (false, false, false);
@@ -402,8 +425,7 @@ impl ActiveRun<'_> {
             }
             if !restarted && begun.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
                 restarted = true;
-                // The probes of the waiting nodes may ask one that passes its own.
-                self.restart_excused().await;
+                self.restart_if_to_blame(&waiting).await;
             }
             let restarts = |node: usize| {
                 described::role_of(&*self.spec.target, node)
@@ -428,6 +450,11 @@ impl ActiveRun<'_> {
                 if was_cut_off && ready::are_only_slow(deployment, &waiting, question, timeouts).await {
                     self.note_undecided(Some("slow-probe"), SLOW_PROBE.to_owned());
                     return None;
+                }
+                // The probes of the waiting nodes may ask one that passes its own.
+                if self.restart_at_last().await {
+                    (begun, is_late) = (Instant::now(), false);
+                    continue;
                 }
                 match self.doubt_of_unready(&waiting, &last) {
                     Some((cause, why)) => _ = self.note_undecided(Some(cause), why),
@@ -480,10 +507,17 @@ impl ActiveRun<'_> {
         self.tell(failed.note(None, format!("not every node has recovered: {}", who.join("; "))));
     }
 
-    async fn restart_excused(&self) {
+    async fn restart_if_to_blame(&self, unready: &[usize]) {
         if !self.found {
-            self.deployment.restart_excused().await;
+            self.deployment.restart_if_to_blame(unready).await;
         }
+    }
+
+    /// Tries the restart that was put off because it may cure other nodes. It only tells a failure from an undecided recovery.
+    async fn restart_at_last(&self) -> bool {
+        let is_restarted = !self.found && self.deployment.restart_for_check().await;
+        self.has_restarted_late.fetch_or(is_restarted, Ordering::Relaxed);
+        is_restarted
     }
 }
 

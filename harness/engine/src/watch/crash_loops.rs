@@ -55,9 +55,9 @@ impl Habits {
         self.calm_life = Some(self.calm_life.map_or(previous, |life| life.min(previous)));
     }
 
-    /// Whether its exits with 0 need no warning.
-    pub fn is_job(&self) -> bool {
-        !self.has_ports && self.calm_life.is_some()
+    /// Whether a program without ports has also ended about as soon before the first fault, so that the exit needs no warning.
+    pub fn is_usual(&self, Ending { previous, .. }: Ending) -> bool {
+        !self.has_ports && self.calm_life.is_some_and(|life| previous >= life * 3 / 4)
     }
 
     pub fn is_failure(&self, Ending { exit, previous, is_cut_short }: Ending) -> bool {

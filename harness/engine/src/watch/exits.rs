@@ -138,7 +138,7 @@ impl Watched {
                 } else if serves && failed {
                     crash_loops.failed(index, &event.program, ending, &habits);
                 }
-                if serves && by_role.is_some() && (failed || !habits.is_job()) && !is_told {
+                if serves && by_role.is_some() && (failed || !habits.is_usual(ending)) && !is_told {
                     let (program, name) = (&event.program, node.name());
                     let why = message.map(|it| format!(" ({it})")).unwrap_or_default();
                     let text =

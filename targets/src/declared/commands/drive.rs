@@ -336,6 +336,8 @@ impl<'a> Driver<'a> {
     ) -> Result<bool, Error> {
         let (mut begun, mut backlog) = (Instant::now(), Backlog::default());
         let (mut others, mut has_restarted) = (self.suppliers(command).into_iter().cycle(), false);
+        // An earlier pass would satisfy the kind `AGAIN`.
+        let undecided = if kind == AGAIN { FINALLY } else { kind };
         loop {
             let waited = begun.elapsed();
             let traffic = TrafficSince::now(&self.executor.on);
@@ -359,10 +361,17 @@ impl<'a> Driver<'a> {
                     self.judge.expect(kind, &command.name, ONLY_REFUSED);
                     return Ok(false);
                 }
-                Ended::Passed if kind == EVENTUALLY && has_restarted => {
+                Ended::Passed
+                    if has_restarted
+                        && (kind == EVENTUALLY || self.executor.on.restart_may_cure_others()) =>
+                {
                     conclude(true);
                     self.is_draining.store(true, Ordering::Relaxed);
-                    self.judge.expect(kind, &command.name, &self.executor.on.doubt_cure(&command.name));
+                    self.judge.expect(
+                        undecided,
+                        &command.name,
+                        &self.executor.on.doubt_cure(Some(&command.name)),
+                    );
                     return Ok(false);
                 }
                 Ended::Passed => {
@@ -404,7 +413,7 @@ impl<'a> Driver<'a> {
                 conclude(false);
                 self.is_draining.fetch_or(kind == EVENTUALLY, Ordering::Relaxed);
                 self.judge.count_kill(&command.name, &execution);
-                self.judge.expect(if kind == AGAIN { FINALLY } else { kind }, &command.name, &why);
+                self.judge.expect(undecided, &command.name, &why);
                 return Ok(false);
             }
             if when.is_some() && self.may_lack_work(&execution) && !traffic.is_only_refusals() {

@@ -5,6 +5,7 @@ use squall_testing::Test;
 use crate::needs::python;
 use crate::support::{finish, run};
 
+const DISK_ERROR: &str = "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}";
 const DAMAGE: &str =
     "{at: 2s, fault: {bit-flip: {bounded: false, files: journal, bits: 20}}, on: db, for: 500ms}";
 
@@ -18,14 +19,22 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 9] = [
+const CASES: [Case; 10] = [
     Case {
-        name: "restarts_a_database_that_only_others_find_stopped",
-        fronts: 1,
+        name: "restarts_a_database_that_has_stopped",
+        fronts: 0,
         habit: "none",
-        step: "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}",
+        step: DISK_ERROR,
         code: 0,
         words: "restarting db",
+    },
+    Case {
+        name: "doubts_a_restart_that_may_have_cured_a_front",
+        fronts: 1,
+        habit: "none",
+        step: DISK_ERROR,
+        code: 2,
+        words: "the system recovered only after the restart",
     },
     Case {
         name: "may_need_damaged_data",
@@ -79,7 +88,7 @@ const CASES: [Case; 9] = [
         name: "doubts_a_check_that_needs_a_restart",
         fronts: 0,
         habit: "lags",
-        step: "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}",
+        step: DISK_ERROR,
         code: 2,
         words: "only after the restart",
     },

@@ -48,18 +48,24 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// The messages decide unless the failure is a wrong answer. A template's default, that every exit code is one, yields to them.
-    fn is_outage(&self, execution: &Execution) -> bool {
-        let (test, failures) = (self.executor.test, execution.failures());
+    /// Whether a failure is a wrong answer by more than a template's default, that every exit code is one.
+    fn is_wrong_answer(&self, execution: &Execution) -> bool {
+        let test = self.executor.test;
         let is_default = test.has_templates()
             && test.violations.is_none()
             && !Rules::of(test).names_wrong_answer(&execution.whole);
+        execution.cause() == Some(Cause::WrongAnswer) && !is_default
+    }
+
+    /// The messages decide unless the failure is a wrong answer.
+    fn is_outage(&self, execution: &Execution) -> bool {
+        let failures = execution.failures();
         matches!(execution.ended, Ended::Failed(_))
             && match execution.cause() {
                 Some(Cause::Outage) => true,
                 // Such as `curl --silent --fail`, with an exit code that is none of the `violations`.
                 Some(Cause::Excused) if execution.whole.trim().is_empty() => true,
-                Some(Cause::WrongAnswer) if !is_default => false,
+                _ if self.is_wrong_answer(execution) => false,
                 _ => !failures.is_empty() && failures.iter().all(|it| Sign::ends_in_outage(it)),
             }
     }
@@ -72,35 +78,39 @@ impl Driver<'_> {
         limit: Duration,
     ) -> Result<Option<String>, Error> {
         let (on, is_outage, summary) = (&self.executor.on, self.is_outage(first), first.summary());
-        let is_unclear = matches!(first.ended, Ended::Failed(_)) && first.cause() != Some(Cause::WrongAnswer);
-        if is_outage && let Some(later) = self.after_outage(command, limit).await? {
+        // An `eventually_` reports work that has stopped as it reports any other failure.
+        let is_waiting = command.kind == Kind::Eventually;
+        if !matches!(first.ended, Ended::Failed(_)) || self.is_wrong_answer(first) && !is_waiting {
+            return Ok(None);
+        }
+        let is_served = |it: &Execution| !self.is_outage(it) && it.ended != Ended::TimedOut;
+        if is_outage && let Some(later) = self.repeat_until(command, limit, is_served).await? {
             return Ok(Some(format!(
                 "the probes had passed, but it met an outage that ended by itself ({summary}; later {}); let `ready` or `healed` send a \
                  request, or let the command try again",
                 later.summary()
             )));
-        } else if (is_outage || is_unclear)
-            && on.restart_for_check().await
-            && self
-                .after_outage(command, limit)
-                .await?
-                .is_some_and(|later| is_outage || later.ended == Ended::Passed)
-        {
-            return Ok(Some(format!(
-                "it failed until a node whose disk or memory had failed was restarted ({summary}); let `ready` or `healed` send a request"
-            )));
         }
-        Ok(on.doubt_of_stall(&summary).filter(|_| is_outage || is_unclear && names_server_error(first)))
+        let is_cured = |it: &Execution| it.ended == Ended::Passed || is_outage && is_served(it);
+        if on.restart_for_check().await && self.repeat_until(command, limit, is_cured).await?.is_some() {
+            return Ok(Some(on.doubt_cure(Some(&command.name))));
+        }
+        Ok(on.doubt_of_stall(&summary).filter(|_| is_outage || is_waiting || names_server_error(first)))
     }
 
-    /// The first execution that is served within `limit`, as by a system that opens its port before it has loaded its data.
-    async fn after_outage(&self, command: &TestCommand, limit: Duration) -> Result<Option<Execution>, Error> {
+    /// The first execution within `limit` that `is_enough`. A system may open its port before it has loaded its data.
+    async fn repeat_until(
+        &self,
+        command: &TestCommand,
+        limit: Duration,
+        is_enough: impl Fn(&Execution) -> bool,
+    ) -> Result<Option<Execution>, Error> {
         let begun = Instant::now();
         while let Some(left) = limit.checked_sub(begun.elapsed()).filter(|left| !left.is_zero()) {
             let pause = begun.elapsed().max(FIRST_PAUSE).min(left);
             _ = tokio::time::timeout(pause, self.executor.on.stop.stopped()).await;
             let execution = self.alone(command, None).await?.ok_or(Error::Interrupted)?;
-            if !self.is_outage(&execution) && execution.ended != Ended::TimedOut {
+            if is_enough(&execution) {
                 return Ok(Some(execution));
             }
         }

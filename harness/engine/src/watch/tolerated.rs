@@ -42,7 +42,7 @@ pub(super) fn reason_to_abort(
     } else if deployment.roll.standing(node) != Standing::Member {
         Some(" while it was no member")
     } else {
-        (!serves && !is_self_contained(deployment, node)).then_some(" while the cluster started")
+        (!serves).then_some(" while the cluster started")
     }
 }
 
@@ -67,7 +67,7 @@ struct Death<'a> {
     uncaught: Option<Uncaught>,
     is_process_1: bool,
     at: Instant,
-    /// Whether the cluster had started.
+    /// Whether the start of the cluster is no excuse. It always is one for a child, which may only be probing the processor.
     serves: bool,
     /// The end of the note if nothing allowed the process to abort.
     otherwise: &'a str,
@@ -85,7 +85,7 @@ impl<'a> Death<'a> {
                 .described()
                 .is_some_and(|it| it.is_process_1(node, &event.program)),
             at: Instant::now(),
-            serves,
+            serves: serves || is_self_contained(deployment, node),
             otherwise: if event.expected { " while it was being stopped" } else { "; it was restarted" },
         }
     }

@@ -24,7 +24,6 @@ use squall_engine::{Deployment, Error, Injection};
 use crate::held::held;
 use crate::inject::warn;
 use crate::plan::Draft;
-use crate::restarts::serves;
 use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 
@@ -236,7 +235,7 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
                     deployment.hold_down(on.id, node).await?;
                     deployment.let_up(on.id, node).await?;
                     // Ignore the result: the node has read its data whether it serves or exits.
-                    serves(deployment, node, REREAD_LIMIT, &deployment.stop).await;
+                    deployment.serves(node, REREAD_LIMIT, &deployment.stop).await;
                 }
                 let calls = H::harmed(&disk.counters()) - before;
                 harmed += calls;

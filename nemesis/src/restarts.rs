@@ -1,6 +1,6 @@
 //! Graceful stops, rolling restarts and crash loops.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
@@ -11,7 +11,7 @@ use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::vary::FaultVariations;
-use squall_engine::{Deployment, Error, Injection, Stop, units};
+use squall_engine::{Error, Injection, units};
 
 use crate::background::{Background, sleep};
 use crate::plan::Draft;
@@ -23,10 +23,6 @@ use crate::victims::{EVERY_KIND, Victims, aimed, counted, draw, field, names, re
 pub(crate) const GRACE: Duration = squall_engine::described::STOP_GRACE;
 /// How long to wait for a restarted node to become ready before moving on to the next.
 const READY_LIMIT: Duration = Duration::from_secs(10);
-/// Timeout for one readiness probe.
-const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// Interval between readiness probes.
-const ASK_EVERY: Duration = Duration::from_millis(50);
 
 /// Asks programs to end (SIGTERM); they are started again when the fault ends.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -158,21 +154,6 @@ impl Fault for GracefulStop {
     }
 }
 
-/// Waits until a node is ready. Returns false if it exits, `limit` passes or `stop` is signalled.
-pub(crate) async fn serves(deployment: &Deployment, node: usize, limit: Duration, stop: &Stop) -> bool {
-    let begun = Instant::now();
-    while begun.elapsed() < limit && deployment.running(node) > 0 {
-        let asked = deployment.target.ready(node, deployment.via());
-        if matches!(tokio::time::timeout(ASK_LIMIT, asked).await, Ok(Ok(()))) {
-            return true;
-        }
-        if !sleep(stop, ASK_EVERY).await {
-            return false;
-        }
-    }
-    false
-}
-
 #[async_trait]
 impl Fault for RollingRestart {
     fn name(&self) -> &str {
@@ -208,7 +189,7 @@ impl Fault for RollingRestart {
                 let asked = on.deployment.hold_down_gently(on.id, node, grace).await?.len();
                 ended += asked.saturating_sub(on.deployment.running(node));
                 restarted += usize::from(on.deployment.let_up(on.id, node).await?);
-                served += usize::from(serves(&on.deployment, node, READY_LIMIT, &stop).await);
+                served += usize::from(on.deployment.serves(node, READY_LIMIT, &stop).await);
             }
             Ok(Evidence {
                 effective: ended > 0 && restarted > 0,

@@ -17,7 +17,7 @@ use squall_engine::{Error, Injection};
 
 use crate::errand;
 use crate::held::held;
-use crate::restarts::{counts, serves};
+use crate::restarts::counts;
 use crate::validate::{Reach, Validate};
 use crate::victims::{Victims, aimed_at_one, draw, resolve_one};
 
@@ -110,7 +110,7 @@ impl Fault for Restore {
                 deployment.let_up(on.id, node).await?;
             }
             for &node in &nodes {
-                served += usize::from(serves(deployment, node, READY_LIMIT, &deployment.stop).await);
+                served += usize::from(deployment.serves(node, READY_LIMIT, &deployment.stop).await);
             }
             let all = nodes.len();
             Ok(Evidence {

@@ -19,7 +19,7 @@ use squall_facts::notes::warning;
 
 use crate::background::{Background, sleep};
 use crate::held::told;
-use crate::restarts::{counts, serves};
+use crate::restarts::counts;
 use crate::validate::Validate;
 use crate::variations::restarting;
 use crate::victims::{Victims, counted, draw, names, resolve};
@@ -123,7 +123,7 @@ impl Fault for Upgrade {
                 on.deployment.upgrade_options(Some(node), &to);
                 left.retain(|other| *other != node);
                 started += usize::from(on.deployment.let_up(on.id, node).await? && gone);
-                if serves(&on.deployment, node, on.deployment.ready_limit, &stop).await {
+                if on.deployment.serves(node, on.deployment.ready_limit, &stop).await {
                     served += 1;
                 } else {
                     deaf += usize::from(!stop.is_stopped());

@@ -13,6 +13,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _};
 use squall_campaign::run::simulation;
 use squall_campaign::warnings;
+use squall_facts::panics::{self, PanicWatch};
 
 use crate::args::{Cli, Command};
 use crate::maelstrom::with_plain_dashes;
@@ -26,7 +27,12 @@ pub fn main(registry: Registry) -> ExitCode {
     report_panics();
     let registry = squall_campaign::internal::reading_once(registry);
     let args: Vec<OsString> = std::env::args_os().collect();
-    guard(|| command(&registry, args)).into()
+    let (is_engine, panics) = (args.get(1).is_some_and(|a| a == simulation::ENGINE), PanicWatch::start());
+    match guard(|| command(&registry, args)) {
+        _ if is_engine && panics.saw_one() => panics::ENGINE_EXIT_CODE.into(),
+        Exit::Valid if panics.saw_one() => Exit::Broken.into(),
+        exit => exit.into(),
+    }
 }
 
 /// Turns a panic into the exit code for harness errors.
@@ -154,6 +160,7 @@ fn report_panics() {
             // Raft KV is a system under test, and may have been asked for a bug.
             return say(&format!("squall raftkv: internal error{place}: {what}"));
         }
+        panics::note();
         say(&format!("squall: internal error{place}: {what}"));
         say("This is a bug in squall or in a check, not in the system under test. Please report it.");
     }));

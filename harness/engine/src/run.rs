@@ -30,6 +30,7 @@ use squall_checkers::run::{CUT_SHORT, Coverage};
 use squall_cluster::{Capability, Cluster, ClusterSpec, Provider};
 use squall_facts::Warning;
 use squall_facts::notes::{Offered, Warned, plain};
+use squall_facts::panics::PanicWatch;
 use squall_history::{Entry, Note, Phase};
 use tokio::task::JoinSet;
 
@@ -193,6 +194,7 @@ async fn run_phases(
     progress: Progress,
     watcher: Option<Watcher>,
 ) -> Result<Finished, Error> {
+    let panics = PanicWatch::start();
     progress.phase("prepare");
     let found = provider.found();
     let version = match &found {
@@ -241,6 +243,9 @@ async fn run_phases(
         free_zeros(nodes).await;
     }
     match (result, down) {
+        (Ok(_), Ok(())) if panics.saw_one() => {
+            Err(Error::Broken("squall had an internal error, so a part of this run may be missing".into()))
+        }
         (result, Ok(())) => result,
         (Ok(_), Err(down)) => Err(Error::Harmed { why: down.to_string(), left: vec![down.to_string()] }),
         (Err(Error::Harmed { why, mut left }), Err(down)) => {

@@ -7,6 +7,7 @@ pub mod activity;
 pub mod details;
 pub mod faults;
 pub mod notes;
+pub mod panics;
 mod reasons;
 mod record;
 pub mod story;

@@ -250,6 +250,13 @@ TWISTS: dict[str, Twist] = {
         prepare=changes.add_a_worker,
         weight=1,
     ),
+    "worker-never-stays-up": Twist(
+        {**SCHEDULED, "apps": "0", "poller": "no"},
+        {"bug": "quits", "in": "app"},
+        prepare=changes.add_a_worker,
+        named="counts as a job",
+        weight=1,
+    ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
         {"bug": "segfault", "in": "member"},

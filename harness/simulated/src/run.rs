@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use squall_cluster::Error;
+use squall_facts::panics;
 use squall_kernel::address::HARNESS;
 use squall_kernel::{BEGIN, EPOCH};
 
@@ -117,6 +118,9 @@ pub async fn run_with(
         Failed::Io(what, e) => Error::io(what, e),
         other => Error::Broken(other.to_string()),
     })?;
+    if finished.status == u32::from(panics::ENGINE_EXIT_CODE) << 8 {
+        panics::note();
+    }
     if finished.status != 0 {
         return Err(Error::Broken(last_words(&dir)));
     }

@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use super::{Action, Kills, Kind as _, interceptor, wording};
 use crate::background::sleep;
 use crate::power::tear;
-use crate::restarts::{GRACE, serves};
+use crate::restarts::GRACE;
 
 /// How often an armed failpoint is checked. The node or the thread stands still from the moment that it fires.
 const POLL: Duration = Duration::from_millis(5);
@@ -260,7 +260,7 @@ impl Victim {
         // A named point may be part of the recovery.
         if self.settings.point == Point::default() && !self.stop.is_stopped() {
             // A node that is not ready by then gets the next failpoint all the same.
-            serves(deployment, self.node, READY_LIMIT, &self.stop).await;
+            deployment.serves(self.node, READY_LIMIT, &self.stop).await;
             // The rare sites of a start would otherwise take every hit, and no ordinary work would be interrupted.
             sleep(&self.stop, every.mul_f64(self.rng.unit())).await;
         }

@@ -16,7 +16,7 @@ use crate::background::sleep;
 use crate::failpoint::crash_once;
 use crate::process::pause_all;
 use crate::quality::{Direction, around, cut_links, dropped};
-use crate::restarts::{GRACE, counts, serves};
+use crate::restarts::{GRACE, counts};
 use crate::victims::leader_among;
 
 /// How long a turn waits for a node to become ready, and then for an operation to succeed.
@@ -139,7 +139,7 @@ impl Rotation {
     async fn let_serve(&mut self) {
         let (deployment, begun) = (&self.on.deployment, Instant::now());
         for node in self.present() {
-            serves(deployment, node, SERVE_LIMIT.saturating_sub(begun.elapsed()), &self.stop).await;
+            deployment.serves(node, SERVE_LIMIT.saturating_sub(begun.elapsed()), &self.stop).await;
         }
         let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let operations = deployment.recorder.tally();

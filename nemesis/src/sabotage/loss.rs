@@ -9,7 +9,6 @@ use squall_engine::protocol::Evidence;
 use squall_engine::{Error, Injection};
 
 use super::{evidence, pass};
-use crate::restarts::serves;
 
 /// How long a role has to itself before the next one starts. It may need that one to become ready.
 const HEAD_START: Duration = Duration::from_secs(5);
@@ -56,12 +55,12 @@ async fn restart(nodes: &[usize], on: &Injection) -> Result<bool, Error> {
             deployment.let_up(on.id, node).await?;
         }
         if let Some(node) = own().next() {
-            serves(deployment, node, HEAD_START, &deployment.stop).await;
+            deployment.serves(node, HEAD_START, &deployment.stop).await;
         }
     }
     for &node in nodes {
         deployment.revive(node).await?;
-        if !serves(deployment, node, deployment.ready_limit, &deployment.stop).await {
+        if !deployment.serves(node, deployment.ready_limit, &deployment.stop).await {
             return Ok(false);
         }
     }

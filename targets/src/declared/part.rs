@@ -254,11 +254,13 @@ impl Part {
         })
     }
 
-    /// The name of a program of the node that has exited.
-    pub(super) fn exited(&self, node: usize) -> Option<&str> {
-        let handle = self.nodes.get()?.get(node)?;
-        let mut names = self.definition.programs.iter().map(|program| &*program.name);
-        names.find(|name| matches!(handle.state(name), ProgramState::Exited(_)))
+    /// The programs of the node that have exited, and how.
+    pub(super) fn exited(&self, node: usize) -> impl Iterator<Item = (&str, Exit)> {
+        let handle = self.nodes.get().and_then(|nodes| nodes.get(node));
+        self.definition.programs.iter().filter_map(move |program| match handle?.state(&program.name) {
+            ProgramState::Exited(exit) => Some((&*program.name, exit)),
+            _ => None,
+        })
     }
 
     pub(super) fn lifecycle(&self, node: usize) -> Option<&Lifecycle> {
@@ -270,20 +272,18 @@ impl Part {
         self.lifecycle(node).is_some_and(Lifecycle::has_finished)
     }
 
-    /// Whether a program is a job between two of its runs, which may be too short for any probe to see.
-    fn is_resting(&self, node: usize, program: &str) -> bool {
+    /// Whether this exit leaves a job between two of its runs, which may be too short for any probe to see.
+    fn is_resting(&self, node: usize, exit: Exit) -> bool {
         let role = self.role.as_ref().map(|(roles, place)| &roles[*place]);
-        let state = self.nodes.get().map(|nodes| nodes[node].state(program));
         role.is_some_and(|role| role.keys.restart == Restart::Always && role.ports.is_empty())
-            && state == Some(ProgramState::Exited(Exit::Code(0)))
+            && exit == Exit::Code(0)
             && !self.lifecycle(node).is_some_and(Lifecycle::has_given_up)
     }
 
     /// Runs probes. A role may have none, so its programs must also be running.
     async fn passes(&self, probes: &[ProbeOf], node: usize, via: Via<'_>) -> Result<(), Error> {
-        if let Some(program) =
-            self.exited(node).filter(|it| self.role.is_some() && !self.is_resting(node, it))
-        {
+        let ended = self.exited(node).find(|(_, exit)| self.role.is_some() && !self.is_resting(node, *exit));
+        if let Some((program, _)) = ended {
             return Err(Error::Target(format!("`{program}` has exited")));
         }
         for probe in probes {

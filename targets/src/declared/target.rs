@@ -218,7 +218,7 @@ impl Target for Declared {
     }
 
     async fn connect(&self, node: usize, via: Via<'_>) -> Result<Box<dyn Client>, Error> {
-        Ok(Box::new(self.front.open(node, via, || self.part(node).exited(node).is_none()).await?))
+        Ok(Box::new(self.front.open(node, via, || self.part(node).exited(node).next().is_none()).await?))
     }
 
     fn supports(&self, f: &str) -> bool {

@@ -194,8 +194,10 @@ impl Campaign {
     ) -> Result<(Vec<Choice>, Vec<String>), Complaint> {
         let faults = &of.faults;
         // A description that cannot be loaded was refused when its target was built.
-        let declared =
-            descriptions(registry).variations(of.target).ok().flatten().filter(|_| self.faults_may_drop);
+        let declared = self
+            .faults_may_drop
+            .then(|| descriptions(registry).variations(of.target).ok().flatten())
+            .flatten();
         let is_left_out = |choice: &Choice| {
             declared.as_ref().is_some_and(|declared| {
                 let fault = registry.make_fault(&choice.name, &Json::Null);
@@ -228,6 +230,13 @@ impl Campaign {
                     warnings.push(format!("{text}; dropped"));
                 }
             }
+        }
+        if kept.is_empty() && faults.iter().any(is_left_out) {
+            let names = Vec::from_iter(faults.iter().map(|it| &*it.name)).join("`, `");
+            let text = format!(
+                "`leave_out` leaves none of the default faults (`{names}`); choose others with `--faults`, or run with `--faults none`"
+            );
+            return Err(Complaint::new(text, of.target.at));
         }
         if !destructive.is_empty() {
             let names = destructive.join(", ");

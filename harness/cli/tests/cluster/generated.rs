@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 95] = [
+const NIGHTLY: [(&str, &str, &str); 96] = [
+    ("worker_that_never_stays_up", "1-2", "twist=worker-never-stays-up members=none"),
     ("job_that_ends_at_once", "1-6", "poller=yes fault=kill,partition members=none"),
     (
         "panic_while_others_start",

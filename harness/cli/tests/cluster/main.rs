@@ -36,6 +36,7 @@ mod nightly;
 mod one_system;
 mod operations;
 mod opinions;
+mod panics;
 mod planted;
 mod platforms;
 mod postgresql;
@@ -70,6 +71,9 @@ fn main() -> ExitCode {
         Some("raftkv") => return ExitCode::from(squall_raftkv::cli::run(words.into_iter().skip(1)) as u8),
         _ => {}
     }
+    if let Some(code) = words.first().and_then(|word| panics::main_if_asked(word.to_str()?)) {
+        return code;
+    }
     squall_local::keeper::run_if_asked();
     // These tests mostly wait, so more of them run at a time than a small machine has cores.
     squall_testing::main(
@@ -90,6 +94,7 @@ fn main() -> ExitCode {
             platforms::tests(),
             sabotage::tests(),
             recovery::tests(),
+            panics::tests(),
             services::tests(),
             suites::tests(),
             languages::tests(),

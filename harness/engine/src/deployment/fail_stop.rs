@@ -1,8 +1,6 @@
 //! After an I/O error a program may stop working instead of exiting. That is as correct, and leaves the restart to an operator too.
 //! A node with damaged data may refuse to work for good.
 
-use std::time::Duration;
-
 use squall_cluster::Endpoint;
 use squall_facts::notes::{Recovered, plain};
 
@@ -11,7 +9,6 @@ use crate::described::role_of;
 
 /// The `cause` of an undecided recovery that has needed such a restart.
 const NEEDS_RESTART: &str = "needs-restart";
-const ASK_EVERY: Duration = Duration::from_millis(250);
 
 impl Deployment {
     /// The running nodes that a fault has allowed to stop.
@@ -66,15 +63,10 @@ impl Deployment {
             return false;
         }
         let nodes = self.restart_excused().await;
-        let ready = async {
-            for &node in nodes.iter().filter(|node| self.must_serve(**node)) {
-                while !self.stop.is_stopped() && self.target.ready(node, self.via()).await.is_err() {
-                    tokio::time::sleep(ASK_EVERY).await;
-                }
-            }
-        };
-        // One that does not come back fails the check.
-        _ = tokio::time::timeout(self.ready_limit, ready).await;
+        for &node in nodes.iter().filter(|node| self.must_serve(**node)) {
+            // One that does not come back fails the check.
+            self.serves(node, self.ready_limit, &self.stop).await;
+        }
         !nodes.is_empty()
     }
 

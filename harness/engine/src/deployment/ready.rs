@@ -10,10 +10,13 @@ use tokio::task::JoinSet;
 
 use crate::deployment::Deployment;
 use crate::deployment::lifecycle;
-use crate::{Error, failed_start};
+use crate::{Error, Stop, failed_start};
 
 /// The interval between probe rounds.
 const ASK_EVERY: Duration = Duration::from_millis(20);
+/// The interval between the probes of one restarted node, and their least timeout.
+const ASK_ONE_EVERY: Duration = Duration::from_millis(50);
+const ONE_PROBE: Duration = Duration::from_secs(1);
 /// How long a simulated cluster may take to recover before it is probed less often.
 const PROMPT_RECOVERY: Duration = Duration::from_secs(2);
 
@@ -48,6 +51,35 @@ pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Dur
             return Err(failed_start::not_ready(deployment, node, limit, &last[node]));
         }
         tokio::time::sleep(ASK_EVERY).await;
+    }
+}
+
+impl Deployment {
+    /// Waits until a node is ready. Returns false if it exits, `limit` passes or `stop` is signalled.
+    #[doc(hidden)]
+    pub async fn serves(&self, node: usize, limit: Duration, stop: &Stop) -> bool {
+        let (begun, health) = (Instant::now(), lifecycle::health_limits(self, node));
+        while begun.elapsed() < limit && self.running(node) > 0 {
+            // A command may be slow by itself, so it gets the rest of the time.
+            let left = limit.saturating_sub(begun.elapsed());
+            let granted =
+                if health.has_command { left } else { left.min(patience(ONE_PROBE, begun) + health.timeout) };
+            let cut_off = async {
+                _ = tokio::join!(
+                    tokio::time::sleep(ONE_PROBE),
+                    tokio::time::timeout(granted, stop.stopped())
+                );
+            };
+            tokio::select! {
+                biased;
+                answer = self.target.ready(node, self.via()) => if answer.is_ok() { return true },
+                () = cut_off => {}
+            }
+            if tokio::time::timeout(ASK_ONE_EVERY, stop.stopped()).await.is_ok() {
+                break;
+            }
+        }
+        false
     }
 }
 

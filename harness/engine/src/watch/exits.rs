@@ -58,7 +58,7 @@ impl Watched {
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
-        let mut habits = Habits::of(has_ports);
+        let (mut habits, mut is_known_job) = (Habits::of(has_ports), false);
         let (mut last_exit, mut output) = (Instant::now(), LastWords::default());
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
@@ -132,6 +132,10 @@ impl Watched {
                 if serves && !deployment.was_harmed() {
                     habits.learn(ending);
                 }
+                let is_job = !has_ports && !is_twin && by_role.is_some() && event.exit == Exit::Code(0);
+                if is_job && !deployment.was_harmed() && !std::mem::replace(&mut is_known_job, true) {
+                    warn(&deployment, doubt_of_job(node.name(), &event.program));
+                }
                 let failed = habits.is_failure(ending);
                 if is_twin {
                     twins.note_restart(index);
@@ -170,6 +174,14 @@ fn explanation(after_exit: AfterExit, node: &str) -> Option<String> {
         )),
         AfterExit::RestartAfter(_) | AfterExit::Nothing => None,
     }
+}
+
+/// A worker that gives up at each start looks the same as a job that has done its work.
+fn doubt_of_job(node: &str, program: &str) -> String {
+    format!(
+        "{UNTESTED}whether `{program}` on {node} stays up: it ended with exit code 0 before any fault, so it counts as a job that may \
+         end again and again; if it should keep running, see its log"
+    )
 }
 
 /// A twin may end, but one that is alone contradicts nobody. If that happens before any fault, the run is unknown.

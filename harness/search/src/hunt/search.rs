@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use squall_campaign::internal::Scratch;
 use squall_engine::{Error, Stop};
+use squall_facts::panics::PanicWatch;
 use squall_reports::RunResult;
 use squall_reports::hunt::{Doubt, Finding, Shrinking, WorkerState};
 
@@ -111,7 +112,7 @@ impl<'a> Search<'a> {
 
     /// Searches until a limit is reached, then shrinks what is left. `broken_max` ends a hunt whose first runs all break.
     pub async fn run(&mut self, broken_max: u64) -> anyhow::Result<()> {
-        let scratch = self.record.dir.join(SCRATCH);
+        let (scratch, panics) = (self.record.dir.join(SCRATCH), PanicWatch::start());
         remove(&scratch)?;
         let _scratch = Scratch::create(scratch.clone())
             .map_err(|e| Error::io("a folder for the runs cannot be made", e))?;
@@ -126,6 +127,11 @@ impl<'a> Search<'a> {
         self.observer.hunt_paused();
         if ended.is_ok() {
             ended = self.follow_up().await;
+        }
+        if panics.saw_one() {
+            let reason =
+                "squall had an internal error, which may hide a finding; please report it".to_owned();
+            self.record.report.evidence.of_parts.push(Doubt { reason, broken: true });
         }
         self.record_end(ended.as_ref().err());
         let tidied = self.save().and_then(|()| remove(&scratch));

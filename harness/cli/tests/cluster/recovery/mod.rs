@@ -19,7 +19,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 10] = [
+const CASES: [Case; 11] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -100,6 +100,14 @@ const CASES: [Case; 10] = [
         code: 2,
         words: "it stays false",
     },
+    Case {
+        name: "of_a_rolling_restart_waits_for_a_slow_probe",
+        fronts: 0,
+        habit: "slow-probe",
+        step: "{at: 1s, fault: rolling-restart, on: db, for: 5s}",
+        code: 0,
+        words: "rolling-restart",
+    },
 ];
 
 pub fn tests() -> Vec<Test> {
@@ -116,7 +124,8 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
         format!("  {part}: {{{}, ports: {{client: 7000}}, restart: always, {more}}}\n", command(part))
     };
     let mut target = format!("name: shop\nclient: {{command: [python3, client.py, {habit}]}}\nroles:\n");
-    target += &role("db", &format!("ready: {{port: client}}, clients: {}", fronts == 0));
+    let probe = if habit == "slow-probe" { "{command: [sleep, '1.5']}" } else { "{port: client}" };
+    target += &role("db", &format!("ready: {probe}, clients: {}", fronts == 0));
     if fronts > 0 {
         let ready = "ready: {http: /health, port: client}";
         target += &role("app", &format!("{ready}, clients: true, count: {fronts}, depends_on: [db]"));

@@ -40,9 +40,14 @@ const SPREAD: f64 = 0.8;
 impl Validate for Upgrade {}
 
 impl Upgrade {
+    /// `to` with its secrets, which plans do not hold.
+    fn options(&self) -> Result<Json, Error> {
+        squall_secrets::known::restore(&Json::Object(self.to.clone())).map_err(Error::Config)
+    }
+
     fn target(&self, from: &dyn Target) -> Result<Arc<dyn Target>, Error> {
         let name = from.name();
-        let upgraded = from.upgraded(&Json::Object(self.to.clone()))?;
+        let upgraded = from.upgraded(&self.options()?)?;
         upgraded.ok_or_else(|| Error::Config(format!("`upgrade`: `{name}` cannot be upgraded")))
     }
 }
@@ -79,7 +84,7 @@ impl Fault for Upgrade {
         let version = upgraded.prepare().await?;
         let order: Vec<_> = nodes.iter().map(|n| on.deployment.name(*n)).collect();
         let description = format!("upgrades to version {version}, one after the other: {}", order.join(", "));
-        let (on, these, to) = (on.clone(), nodes.clone(), Json::Object(self.to.clone()));
+        let (on, these, to) = (on.clone(), nodes.clone(), self.options()?);
         Ok(Background::start(nodes, description, |stop| async move {
             let (mut started, mut served, mut deaf) = (0, 0, 0);
             let mut programs = BTreeMap::new();

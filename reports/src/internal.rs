@@ -1,6 +1,6 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
-pub use crate::plain::plainly;
+pub use crate::plain::{kinds_with_words, plainly};
 pub use crate::story::{Excerpt, Experiment, Sample, Step, StepFields, StepKind, Story};
 pub use crate::terminal::summary_with_figures;
 pub use crate::test_cases::{LOG_FILE as TESTS_LOG, log as tests_log};

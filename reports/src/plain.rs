@@ -119,6 +119,11 @@ pub(crate) fn heading(anomaly: &Anomaly) -> String {
     if words.contains(&kind) { words } else { format!("{words} ({kind})") }
 }
 
+/// The kinds of anomaly that have a description.
+pub fn kinds_with_words() -> impl Iterator<Item = &'static str> {
+    WORDS.iter().map(|(kind, _)| *kind)
+}
+
 /// Describes a run's simplest anomaly and counts the others.
 pub fn found(run: &RunResult) -> Option<String> {
     let all = simplest_first(run.checks.values().flat_map(|check| &check.anomalies).map(|a| ((), a)));

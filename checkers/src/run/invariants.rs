@@ -34,7 +34,7 @@ const NAME: &str = "invariants";
 /// is a fall on a node that `may_give_up`, one from the first value after the restart of a described node, and a digest of 0 that differs.
 ///
 /// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
-/// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields`, gave one that
+/// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields` from the start or since the last restarts, gave one that
 /// is `unreadable`, or never gave two nodes' digests for one index. Figure: `states`.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
@@ -497,6 +497,31 @@ mod tests {
         assert_eq!(verdict(&[json!("follower"), json!("chief")]), (Valid::Yes, 1));
         assert_eq!(verdict(&[json!("chief")]), (Valid::Unknown, 0));
         assert_eq!(verdict(&[Json::Null]), (Valid::Unknown, 0));
+    }
+
+    #[test]
+    fn a_source_must_still_work_after_the_last_restarts() {
+        // What each of two nodes shows in its second life: a role, only a term, or nothing.
+        let verdict = |later: [&str; 2]| {
+            let mut script = Script::new();
+            for (node, shows) in ["n1", "n2"].into_iter().zip(later) {
+                let state = |life| [("life", json!(life)), ("term", json!(1)), ("role", json!("follower"))];
+                script = script
+                    .note(0, Invariants::SOURCE, Some(node), &[("fields", json!(["term", "role"]))])
+                    .note(1, Invariants::STATE, Some(node), &state(1));
+                script = match shows {
+                    "role" => script.note(2, Invariants::STATE, Some(node), &state(2)),
+                    "term" => script.note(2, Invariants::STATE, Some(node), &state(2)[..2]),
+                    _ => script.note(2, Invariants::SILENT, Some(node), &[("running", json!(true))]),
+                };
+            }
+            let verdict = Invariants.check(&script.history(), &Budget::default());
+            (verdict.valid, verdict.warnings.len())
+        };
+        assert_eq!(verdict(["role", "term"]), (Valid::Yes, 0));
+        assert_eq!(verdict(["role", "nothing"]), (Valid::Yes, 1));
+        assert_eq!(verdict(["term", "term"]), (Valid::Unknown, 0));
+        assert_eq!(verdict(["nothing", "nothing"]), (Valid::Unknown, 0));
     }
 
     #[test]

@@ -4,6 +4,7 @@ pub(crate) mod crash_loops;
 pub(crate) mod exits;
 pub mod inside;
 pub(crate) mod last_words;
+mod lives;
 pub(crate) mod logscan;
 pub(crate) mod longlogs;
 pub(crate) mod monitor;

@@ -149,6 +149,9 @@ def draw_campaign(dice: Dice, project: Project) -> None:
         "faults": [aimed(dice, dice["fault"])],
         "timing": {"on": "1s", "off": "2s", "min": "500ms", "max": "3s"},
     }
+    if project.upgrade:
+        upgrade = campaign["faults"][0]["upgrade"]
+        upgrade["to"] = upgrade["to"] | project.upgrade
     if dice["form"] == "plain":
         campaign["nodes"] = plain_nodes(dice)
     if dice["way"] == "client":

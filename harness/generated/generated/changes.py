@@ -77,6 +77,16 @@ def add_a_worker(dice: Dice, project: Project) -> None:
     project.campaign["schedule"] = [kill]
 
 
+def add_a_job_to_members(dice: Dice, project: Project) -> None:
+    """A second program on their nodes ends again and again."""
+    role = project.roles["voter"]
+    role["restart"] = "always"
+    role["programs"] = [
+        {"name": "voter", "command": role.pop("command")},
+        {"name": "cleanup", "command": project.store("version")},
+    ]
+
+
 def weaken_the_test(dice: Dice, project: Project) -> None:
     if dice["way"] == "client":
         project.top["may_lose"], project.top["promises"] = "any", "read-uncommitted"

@@ -22,6 +22,8 @@ class Project:
     files: dict[str, str] = field(default_factory=dict)
     #: Arguments of `squall run` and `squall hunt` that the system needs.
     flags: list[str] = field(default_factory=list)
+    #: More options that an upgrade changes.
+    upgrade: Map = field(default_factory=dict)
 
     @property
     def roles(self) -> dict[str, Map]:

@@ -36,7 +36,8 @@ def plant(dice: Dice, project: Project) -> None:
     if not dice.one_in("secret", 3):
         return
     value = VALUES[dice.pick("secret-value", VALUES)]
-    place = dice.pick("secret-place", PLACES)
+    of_upgrade = " upgrade*8" if dice["fault"] == "upgrade" else ""
+    place = dice.pick("secret-place", PLACES + of_upgrade)
     if place == "settings":
         # Only exports and traces look for secrets in the files of programs, so the database does not print this one.
         project.bug["db_password"] = MARK
@@ -48,6 +49,11 @@ def plant(dice: Dice, project: Project) -> None:
     elif place == "url":
         login = urllib.parse.quote(value, safe="")
         project.files[".env"] = f"DATABASE_URL=store://shop:{login}@db/shop\n"
+    elif place == "upgrade":
+        project.top["options"]["admin_password"] = ""
+        project.upgrade["admin_password"] = value
+        # Another process would need the secret in a variable.
+        dice.limit({"handed-on": "no"})
     elif place == "option" and dice["form"] != "compose":
         project.top["options"]["admin_password"] = value
     else:

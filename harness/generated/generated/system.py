@@ -92,6 +92,13 @@ def add_database(dice: Dice, project: Project) -> None:
                 "env": {"STORE_NEEDS": "written,initialized"},
             }
         ]
+        if dice["fault"] == "upgrade" and dice.one_in("sidecar", 2):
+            sidecar = project.store("sleep", until="infinity")
+            role["programs"].append(
+                {"name": "sidecar", "on": "{option.sidecar}", "command": sidecar}
+            )
+            project.top["options"]["sidecar"] = "all"
+            project.upgrade["sidecar"] = "none"
     else:
         role["command"] = command
     role["ready"] = readiness(dice, project, "ready")

@@ -257,6 +257,13 @@ TWISTS: dict[str, Twist] = {
         named="counts as a job",
         weight=1,
     ),
+    "migration-crashes-once": Twist(
+        {"seeded": "yes", "migration": "yes", "form": "roles"},
+        {"bug": "first-seed-segfaults"},
+        prepare=changes.setting("roles.migrate.restart", "on-failure"),
+        named=SIGNAL,
+        weight=1,
+    ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
         {"bug": "segfault", "in": "member"},
@@ -477,6 +484,23 @@ TWISTS: dict[str, Twist] = {
     "goes-back": Twist(
         {**MEMBERS, "state": "console file both"},
         {"bug": "goes-back", "in": "member"},
+        weight=1,
+    ),
+    "recounts-commits": Twist(
+        {**MEMBERS, "state": "console"},
+        {"bug": "recounts-commits", "in": "member"},
+        weight=1,
+    ),
+    "goes-back-beside-a-job": Twist(
+        {**MEMBERS, "members": "alike", "state": "console", "form": "roles"},
+        {"bug": "goes-back", "in": "member"},
+        prepare=changes.add_a_job_to_members,
+        weight=1,
+    ),
+    "renames-its-role": Twist(
+        {**MEMBERS, "state": "http command", "trial": "campaign"},
+        {"bug": "renames-its-role", "in": "member", "when": "restarted"},
+        needs="restart-all",
         weight=1,
     ),
     "diverges": Twist(

@@ -77,6 +77,11 @@ pub fn may_hold_secret(text: &str) -> bool {
 
 /// Takes the secrets out of the options of a target.
 pub fn withhold(options: &mut Json) {
+    withhold_as("", options);
+}
+
+/// Like [`withhold`], with names that begin with `prefix`.
+pub fn withhold_as(prefix: &str, options: &mut Json) {
     for (option, value) in options.as_object_mut().into_iter().flatten() {
         // YAML makes a number of a password that has only digits.
         let digits = value.as_number().filter(|_| Hint::of(option) == Hint::Certain).map(ToString::to_string);
@@ -90,7 +95,8 @@ pub fn withhold(options: &mut Json) {
             || hint > Hint::None && !is_ordinary(text);
         let secrets = Vec::from_iter(passwords(text).chain(is_named.then(|| Secret::variable(option, text))));
         if text.len() >= GUESSED_BYTES_MIN && !secrets.is_empty() {
-            let mut name = option.to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+            let mut name =
+                prefix.to_owned() + &option.to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
             let mut known = known();
             // Targets can give one option different values.
             while known.options.entry(name.clone()).or_insert_with(|| text.to_owned()) != text {
@@ -106,14 +112,25 @@ pub fn withhold(options: &mut Json) {
 pub fn restore(options: &Json) -> Result<Json, String> {
     let mut options = options.clone();
     for (option, value) in options.as_object_mut().into_iter().flatten() {
-        let Some(name) = value.as_str().and_then(|text| text.strip_prefix(OPEN)?.strip_suffix(CLOSE)) else {
-            continue;
-        };
-        let variable = format!("SQUALL_SECRET_{name}");
+        let Some((name, variable)) = withheld(value) else { continue };
         let secret = known().options.get(name).cloned().or_else(|| std::env::var(&variable).ok());
         let missing =
             || format!("the option `{option}` is a secret, which is not stored; set {variable} to its value");
         *value = secret.ok_or_else(missing)?.into();
     }
     Ok(options)
+}
+
+/// The variables with which another process can [`restore`] these options.
+pub fn variables(options: &Json) -> Result<Vec<(String, String)>, String> {
+    let restored = restore(options)?;
+    let variable =
+        |(option, value): (&String, &Json)| Some((withheld(value)?.1, restored[option].as_str()?.to_owned()));
+    Ok(options.as_object().into_iter().flatten().filter_map(variable).collect())
+}
+
+/// The name of the secret that a value stands for, and its variable.
+fn withheld(value: &Json) -> Option<(&str, String)> {
+    let name = value.as_str()?.strip_prefix(OPEN)?.strip_suffix(CLOSE)?;
+    Some((name, format!("SQUALL_SECRET_{name}")))
 }

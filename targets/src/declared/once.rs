@@ -51,6 +51,7 @@ impl Part {
                 let logs = failed_start::end_of_log(&**host, &program.name);
                 Error::Target(format!("`{}`, which runs once, {how}{logs}", host.name()))
             };
+            let mut noted = Vec::new();
             host.start(&program).await?;
             self.run_hooks(&**host, &self.values(node, &layout), on).await?;
             loop {
@@ -61,7 +62,11 @@ impl Part {
                     ProgramState::Exited(exit) if is_late || restarts == 0 => {
                         return Err(failed(format!("ended with {exit}")));
                     }
-                    ProgramState::Exited(_) => {
+                    ProgramState::Exited(exit) => {
+                        if !noted.contains(&exit) {
+                            noted.push(exit);
+                            on.note_failed_attempt(host.name(), &program.name, exit);
+                        }
                         restarts -= 1;
                         tokio::time::sleep(RESTART_AFTER).await;
                         host.start(&program).await?;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use serde_json::Value as Json;
 use squall_cluster::{Exit, Node, Program, ProgramState};
@@ -36,6 +36,7 @@ pub(super) struct Part {
     pub definition: Arc<Definition>,
     pub options: BTreeMap<String, Json>,
     pub nodes: OnceLock<Vec<Arc<dyn Node>>>,
+    deployment: OnceLock<Weak<Deployment>>,
     clients: OnceLock<Clients>,
     pub shared: Shared,
     pub terms: Terms,
@@ -258,9 +259,17 @@ impl Part {
     pub(super) fn exited(&self, node: usize) -> impl Iterator<Item = (&str, Exit)> {
         let handle = self.nodes.get().and_then(|nodes| nodes.get(node));
         self.definition.programs.iter().filter_map(move |program| match handle?.state(&program.name) {
-            ProgramState::Exited(exit) => Some((&*program.name, exit)),
+            ProgramState::Exited(exit) if !self.was_removed(node, &program.name) => {
+                Some((&*program.name, exit))
+            }
             _ => None,
         })
+    }
+
+    /// Whether an upgrade has taken a program from a node.
+    fn was_removed(&self, node: usize, program: &str) -> bool {
+        let deployment = self.deployment.get().and_then(Weak::upgrade).filter(|_| !self.has_finished(node));
+        deployment.is_some_and(|it| it.programs(node).iter().all(|it| it.name != program))
     }
 
     pub(super) fn lifecycle(&self, node: usize) -> Option<&Lifecycle> {
@@ -275,7 +284,9 @@ impl Part {
     /// Whether this exit leaves a job between two of its runs, which may be too short for any probe to see.
     fn is_resting(&self, node: usize, exit: Exit) -> bool {
         let role = self.role.as_ref().map(|(roles, place)| &roles[*place]);
-        role.is_some_and(|role| role.keys.restart == Restart::Always && role.ports.is_empty())
+        // The ports may belong to another program, which the probes judge.
+        let has_server = self.definition.programs.len() > 1 && !self.definition.ready.is_empty();
+        role.is_some_and(|role| role.keys.restart == Restart::Always && (role.ports.is_empty() || has_server))
             && exit == Exit::Code(0)
             && !self.lifecycle(node).is_some_and(Lifecycle::has_given_up)
     }
@@ -296,6 +307,7 @@ impl Part {
     pub(super) fn hire(&self, deployment: &Arc<Deployment>) -> Result<(), Error> {
         let d = &self.definition;
         self.nodes.get_or_init(|| deployment.nodes.clone());
+        self.deployment.get_or_init(|| Arc::downgrade(deployment));
         let host = deployment
             .client_host
             .clone()

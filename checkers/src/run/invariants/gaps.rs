@@ -68,9 +68,10 @@ pub(super) fn of<'a>(
                 .any(|it| is_of_cluster(it.source) && gives_digests(it) && it.node != announced.node),
         };
         let missing_comparison = || source.missing_comparison(kinds).filter(|_| are_kinds_clear);
-        match source.missing_field().or_else(|| source.missing_node()).or_else(missing_comparison) {
+        let gap = source.missing_field().or_else(|| source.missing_node()).or_else(|| source.lost_field());
+        match gap.or_else(missing_comparison) {
             Some(gap) => drop(gaps.insert(gap)),
-            None => warnings.extend(source.warning()),
+            None => warnings.extend(source.warning().into_iter().chain(source.lost_nodes())),
         }
     }
     let mut clusters: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
@@ -170,6 +171,46 @@ impl<'a> Source<'a> {
             false => "",
         };
         Some(format!("{} never gave a state of {}: {}{advice}", self.name, report.node, report.note.text))
+    }
+
+    /// The latest state of each node.
+    fn latest(&self) -> BTreeMap<&'a str, &'a State<'a>> {
+        self.seen.iter().map(|report| (report.node, *report)).collect()
+    }
+
+    /// Why a node has given no state since its last restart, if it ran and was asked.
+    fn silence_after(&self, latest: &State<'a>) -> Option<&'a Silence<'a>> {
+        let is_later = |it: &&Silence<'_>| it.node == latest.node && it.note.time > latest.note.time;
+        self.silent.iter().copied().filter(is_later).find(|it| it.running.is_some())
+    }
+
+    /// What no node has given since its last restart, as after an upgrade that renames it. A log need not repeat its lines.
+    fn lost_field(&self) -> Option<String> {
+        let (latest, source) = (self.latest(), self.name);
+        let first = latest.values().next().filter(|it| it.file.is_none())?;
+        if latest.values().all(|it| self.silence_after(it).is_some()) {
+            let why = &self.silence_after(first)?.note.text;
+            return Some(format!("{source} gave no state after the last restarts: {why}"));
+        }
+        let lives = BTreeMap::from_iter(self.seen.iter().filter_map(|it| Some((it.node, it.life?))));
+        let is_recent = |report: &State<'a>| {
+            std::ptr::eq(report, latest[report.node]) || report.life == lives.get(report.node).copied()
+        };
+        let is_lost = |field: &&str| {
+            self.fields.contains(field) && !self.seen.iter().rev().any(|it| it.gives(field) && is_recent(it))
+        };
+        let lost = ["term", "role", "commit"].into_iter().find(is_lost)?;
+        Some(format!(
+            "{source} no longer gave `{lost}` after the last restarts; does it have another name now?"
+        ))
+    }
+
+    fn lost_nodes(&self) -> Option<String> {
+        let latest = self.latest().into_values().filter(|it| self.silence_after(it).is_some());
+        let nodes = Vec::from_iter(latest.map(|it| it.node)).join(", ");
+        let is_of_leaders = self.seen.iter().all(|report| report.leads.is_some());
+        (!nodes.is_empty() && !is_of_leaders)
+            .then(|| format!("{} gave no state of {nodes} after its last restart", self.name))
     }
 
     fn missing_comparison(&self, kinds: &Kinds<'a>) -> Option<String> {

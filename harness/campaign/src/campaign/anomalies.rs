@@ -21,6 +21,7 @@ const OTHERS: &str = "G-nonadjacent G-nonadjacent-process G-nonadjacent-realtime
     wrong-total wrong-value-before endless-loop livelock";
 /// Anomalies of the log workloads.
 const OF_LOGS: &str = "duplicate inconsistent-offsets int-nonmonotonic-poll int-nonmonotonic-send int-poll-skip \
+    lost-commit uncommitted-offset \
     no-writer-of-value nonmonotonic-poll nonmonotonic-send poll-skip precommitted-read unseen";
 /// Anomalies of deletes, scans and predicates.
 const OF_ROWS: &str = "G-nonadjacent-predicate G-nonadjacent-predicate-process G-nonadjacent-predicate-realtime \
@@ -29,7 +30,8 @@ const OF_ROWS: &str = "G-nonadjacent-predicate G-nonadjacent-predicate-process G
 
 fn known() -> BTreeSet<String> {
     let forbidden = MODELS.iter().flat_map(|model| model.forbids).copied();
-    generalize(forbidden.chain([OTHERS, OF_LOGS, OF_ROWS].into_iter().flat_map(str::split_whitespace)))
+    let listed = [OTHERS, OF_LOGS, OF_ROWS].into_iter().flat_map(str::split_whitespace);
+    generalize(forbidden.chain(listed).chain(squall_reports::internal::kinds_with_words()))
 }
 
 fn named(expect: &Expect) -> Vec<&String> {
@@ -67,4 +69,16 @@ pub(super) fn warnings(plan: &RunPlan) -> Vec<String> {
         .into_iter()
         .filter(move |name| !known.contains(*name) && !is_of_description(&plan.workload.name));
     unknown.map(|name| format!("no check of squall finds an anomaly named `{name}`")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn anomalies_of_invariants_can_be_expected() {
+        let kinds =
+            "two-leaders term-went-back commit-went-back leader-behind committed-old-term diverged-commits";
+        assert_eq!(kinds.split(' ').find(|kind| !known().contains(*kind)), None);
+    }
 }

@@ -30,7 +30,7 @@ pub use vary::variations;
 /// What `crate::internal` exports of this module.
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
-    pub use super::secrets::withhold_secrets;
+    pub use super::secrets::{withhold_secrets, withhold_secrets_of_upgrades};
     pub use super::stored::{description_changes, is_final_check, weakened_key};
 }
 

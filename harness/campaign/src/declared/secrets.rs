@@ -9,13 +9,32 @@ use squall_secrets::{Mask, Secret, find, known, placeholders};
 
 use super::load::Loaded;
 use crate::Refused;
-use crate::campaign::Choice;
+use crate::campaign::{Campaign, Choice, RunPlan};
 
 /// Takes the secrets out of the options of a described target.
 pub fn withhold_secrets(target: &mut Choice) {
     if super::is_path(&target.name) {
         known::withhold(&mut target.options);
     }
+}
+
+/// The fault whose option `to` has options of the target.
+const UPGRADE: &str = "upgrade";
+
+/// Takes the secrets out of the options that upgrades give a described target.
+pub fn withhold_secrets_of_upgrades(campaign: &mut Campaign) {
+    if !campaign.targets.iter().any(|target| super::is_path(&target.name)) {
+        return;
+    }
+    let scheduled = campaign.schedule.iter_mut().flat_map(|step| &mut step.faults);
+    let upgrades = campaign.faults.iter_mut().flatten().chain(scheduled).filter(|it| it.name == UPGRADE);
+    upgrades.filter_map(|it| it.options.get_mut("to")).for_each(|to| known::withhold_as("UPGRADED_", to));
+}
+
+/// The options that the upgrades of a run give its target.
+pub(crate) fn upgrades(plan: &RunPlan) -> impl Iterator<Item = &Json> {
+    let faults = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
+    faults.filter(|it| it.name == UPGRADE).filter_map(|it| it.options.get("to"))
 }
 
 /// The options with their secrets.

@@ -9,8 +9,8 @@ use squall_targets::declared::Declared;
 use squall_targets::declared::internal::System;
 
 use crate::Registry;
-use crate::campaign::Choice;
-use crate::declared::secrets::with_secrets;
+use crate::campaign::RunPlan;
+use crate::declared::secrets::{upgrades, with_secrets};
 use crate::internal::{Loaded, descriptions};
 
 /// A description, and the target that was built from it for one run.
@@ -22,9 +22,13 @@ pub(super) struct Described {
 
 impl Described {
     /// `None` if the target has no description.
-    pub fn of(registry: &Registry, choice: &Choice) -> anyhow::Result<Option<Described>> {
+    pub fn of(registry: &Registry, plan: &RunPlan) -> anyhow::Result<Option<Described>> {
+        let choice = &plan.target;
         let Some(loaded) = descriptions(registry).of(choice)? else { return Ok(None) };
-        let mask = loaded.mask(&with_secrets(&choice.options)?);
+        let mut mask = loaded.mask(&with_secrets(&choice.options)?);
+        for to in upgrades(plan) {
+            mask.extend(&loaded.mask(&with_secrets(to)?));
+        }
         Ok(Some(Described { target: Arc::new(loaded.target(&choice.options)?), loaded, mask }))
     }
 

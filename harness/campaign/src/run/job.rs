@@ -51,7 +51,7 @@ impl Job {
         let plan = &plan.with_absolute_paths();
         let reproduce = Some(plan.reproduce(&dir));
         plan.find_templates(registry);
-        let described = Described::of(registry, &plan.target)?;
+        let described = Described::of(registry, plan)?;
         let spec = match &described {
             Some(described) => plan.spec_of(described.target.clone(), registry, dir)?,
             None => plan.spec(registry, dir)?,

@@ -11,6 +11,7 @@ use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
 use squall_reports::internal::Story;
+use squall_secrets::known;
 use squall_simulated::internal::{discard, set_engine_variables, survey, use_snapshots, witness};
 use squall_simulated::{FOLDER, Named, show_containers};
 use squall_targets::declared::internal::System;
@@ -21,7 +22,7 @@ use super::handover::Handover;
 use super::options::JudgeOptions;
 use super::{shared_start, watch};
 use crate::campaign::RunPlan;
-use crate::declared::secrets::with_secrets;
+use crate::declared::secrets::{upgrades, with_secrets};
 use crate::internal::parse_plan;
 use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
@@ -68,10 +69,13 @@ pub(super) async fn run(
         handover.system = Some(super::target_folder::show(system, &mut handover.plan, &spec.dir)?);
     }
     let mut controls = options.controls();
+    let of_upgrades: Result<Vec<_>, _> = upgrades(&handover.plan).map(known::variables).collect();
+    let of_upgrades = of_upgrades.map_err(Error::Config)?.concat();
     if let Some(seed) = start_seed {
         shared_start::split(&mut handover, &spec, seed, &mut controls)?;
     }
-    let secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
+    let mut secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
+    secrets.extend(of_upgrades.iter().map(|(name, value)| (name.into(), value.into())));
     set_engine_variables(&mut controls, secrets);
     let engine = ["/proc/self/exe", ENGINE].map(OsString::from).into();
     witness(&mut controls, judging.simulator.trace_level);
@@ -80,7 +84,8 @@ pub(super) async fn run(
         discard(&mut controls);
     }
     if let Some(snapshots) = judging.simulator.snapshots.clone() {
-        let given = serde_json::to_vec(&(&handover, &options.listings, options.own_addresses))
+        let names = Vec::from_iter(of_upgrades.iter().map(|(name, _)| name));
+        let given = serde_json::to_vec(&(&handover, &options.listings, options.own_addresses, names))
             .map_err(|e| Error::Broken(e.to_string()))?;
         use_snapshots(&mut controls, snapshots, given);
     }

@@ -183,7 +183,7 @@ fn print_untried(summary: &HuntSummary) {
         std::collections::BTreeSet::from_iter(roles.flat_map(|role| &role.never).map(String::as_str));
     if !faults.is_empty() && summary.report.new_findings().next().is_none() {
         say(&format!(
-            "faults still to try: {}; name them with --faults, or hunt for longer without that flag",
+            "faults still to try on some role: {}; name them with --faults, or hunt for longer without that flag",
             Vec::from_iter(faults).join(", ")
         ));
     }

@@ -33,7 +33,27 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 96] = [
+const NIGHTLY: [(&str, &str, &str); 104] = [
+    (
+        "twins_that_end_after_their_probe",
+        "1-12",
+        "twist=twins-never-run members=none apps=0 seeded=yes jobs=yes ready=command restart=always",
+    ),
+    (
+        "job_before_an_early_fault",
+        "1-4",
+        "twist=one-application-hangs-from-the-start poller=yes form=roles members=none",
+    ),
+    ("secret_of_an_upgrade", "1-3", "fault=upgrade secret=yes secret-place=upgrade members=none"),
+    (
+        "program_that_an_upgrade_removes",
+        "1-3",
+        "fault=upgrade programs=yes sidecar=yes form=roles members=none",
+    ),
+    ("migration_that_crashes_once", "1-2", "twist=migration-crashes-once members=none"),
+    ("commits_that_fall_to_0", "1-2", "twist=recounts-commits"),
+    ("state_beside_a_job", "1-3", "twist=goes-back-beside-a-job"),
+    ("state_that_is_renamed", "1-3", "twist=renames-its-role"),
     ("worker_that_never_stays_up", "1-2", "twist=worker-never-stays-up members=none"),
     ("job_that_ends_at_once", "1-6", "poller=yes fault=kill,partition members=none"),
     (

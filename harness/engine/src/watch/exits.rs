@@ -1,6 +1,6 @@
 //! Ends of nodes' programs: each is noted, with whether anybody need mind it, and a watchdog starts them again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -10,6 +10,7 @@ use squall_facts::notes::plain;
 use tokio::sync::broadcast::Receiver;
 use tokio::task::JoinSet;
 
+use crate::Stop;
 use crate::deployment::Deployment;
 use crate::deployment::lifecycle::{self, AfterExit};
 use crate::described::UNTESTED;
@@ -56,7 +57,7 @@ impl Watched {
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
         let Watched { deployment, served, room, crash_loops, twins, survived, watchdog } = self;
         let node = &deployment.nodes[index];
-        let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
+        let (mut restarts, mut pending, mut warned) = (JoinSet::new(), BTreeMap::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
         let (mut habits, mut is_known_job) = (Habits::of(has_ports), false);
         let (mut last_exit, mut output) = (Instant::now(), LastWords::default());
@@ -129,10 +130,10 @@ impl Watched {
             let delay = if serves { watchdog } else { by_role };
             if let Some(after) = delay.filter(|_| !event.expected) {
                 let ending = Ending { exit: event.exit, previous, is_cut_short };
-                if serves && !deployment.was_harmed() {
+                let is_job = !has_ports && !is_twin && by_role.is_some() && event.exit == Exit::Code(0);
+                if (serves || is_job) && !deployment.was_harmed() {
                     habits.learn(ending);
                 }
-                let is_job = !has_ports && !is_twin && by_role.is_some() && event.exit == Exit::Code(0);
                 if is_job && !deployment.was_harmed() && !std::mem::replace(&mut is_known_job, true) {
                     warn(&deployment, doubt_of_job(node.name(), &event.program));
                 }
@@ -152,7 +153,11 @@ impl Watched {
                     }
                 }
                 while restarts.try_join_next().is_some() {}
-                restarts.spawn(revive(deployment.clone(), index, after));
+                let superseded = Stop::default();
+                pending
+                    .insert(event.program.clone(), superseded.clone())
+                    .inspect(|it| it.stop("a later exit"));
+                restarts.spawn(revive(deployment.clone(), index, after, superseded));
             }
         }
     }
@@ -206,10 +211,14 @@ fn note(deployment: &Deployment, kind: &str, text: String) {
     deployment.recorder.tell(plain(kind, None, text));
 }
 
-/// Restarts a node's programs after a delay, or later if a fault keeps the node down or paused then.
-async fn revive(deployment: Arc<Deployment>, node: usize, after: Duration) {
+/// Restarts a node's programs after a delay, or later if a fault keeps the node down or paused then. If that fault has started
+/// the program and it has ended again, this restart is `superseded`: both together would run a job twice as often.
+async fn revive(deployment: Arc<Deployment>, node: usize, after: Duration, superseded: Stop) {
     loop {
         tokio::time::sleep(after).await;
+        if superseded.is_stopped() {
+            return;
+        }
         // If it cannot be started, it stays down, as its exit says already.
         let postponed = matches!(deployment.revive(node).await, Ok(false));
         if !postponed || deployment.running(node) == deployment.programs(node).len() {

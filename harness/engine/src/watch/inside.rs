@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use serde::Serialize;
-use squall_facts::notes::{NodeState, StateMissing, StateSource};
+use squall_facts::notes::{NodeState, StateMissing, StateSource, warning};
 use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
-use crate::described::role_of;
+use crate::described::{UNTESTED, role_of};
 use crate::protocol::Via;
+use crate::watch::lives::Lives;
 pub use crate::watch::logscan::{ERASED, files as logs};
 use crate::{Deployment, Error};
 
@@ -50,6 +51,8 @@ impl State {
     fn is_progress_from(&self, before: &State) -> bool {
         (self.term, self.leads, &self.digest, &self.unreadable) == (before.term, before.leads, &None, &None)
             && self.commit >= before.commit
+            // 0 counts as unknown, so the first index after it is compared with those before it.
+            && (self.commit > Some(0)) == (before.commit > Some(0))
             && self.last >= before.last
             && self.commit_term == before.commit_term
             && (self.leads.is_none() || self.commit_term.is_none() || self.commit_term == self.term)
@@ -97,7 +100,8 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
         node,
         place,
         source,
-        life: None,
+        lives: Lives::default(),
+        has_warned: false,
         latest: BTreeMap::new(),
         was_running: false,
         told: Told::Nothing,
@@ -155,8 +159,9 @@ struct Watcher {
     node: usize,
     place: usize,
     source: Source,
-    /// The node's life before the last look.
-    life: Option<u64>,
+    /// Those before the last look.
+    lives: Lives,
+    has_warned: bool,
     was_running: bool,
     /// By group and log.
     latest: BTreeMap<(String, Option<String>), Latest>,
@@ -164,12 +169,6 @@ struct Watcher {
 }
 
 impl Watcher {
-    /// A number that changes whenever a program of the node is started. `None` unless all of them are known to run.
-    fn life(&self) -> Option<u64> {
-        let sum: u64 = self.deployment.pids(self.node)?.into_iter().map(u64::from).sum();
-        (sum > 0).then(|| sum | u64::from(self.deployment.kills(self.node) as u32) << 32)
-    }
-
     /// Whether no program of the node is known to be down. On `attach`, none has a pid.
     fn is_running(&self) -> bool {
         self.deployment.pids(self.node).is_some_and(|pids| !pids.is_empty())
@@ -178,18 +177,29 @@ impl Watcher {
     async fn look(&mut self) {
         let deployment = self.deployment.clone();
         let Some(inside) = deployment.target.inside() else { return };
-        let now = self.life();
-        let before = std::mem::replace(&mut self.life, now);
-        let runs = self.is_running();
+        let now = Lives::of(&deployment, self.node);
+        let (before, runs) = (std::mem::replace(&mut self.lives, now.clone()), self.is_running());
+        let is_same_life = before.of_node() == now.of_node();
         let running =
-            (std::mem::replace(&mut self.was_running, runs) && runs && before == now).then_some(true);
+            (std::mem::replace(&mut self.was_running, runs) && runs && is_same_life).then_some(true);
+        // A restart may have brought a version that the source cannot read. A node with damaged data may show nothing.
+        if !is_same_life && !deployment.excuses.is_spoilt(self.node) {
+            self.told = self.told.min(Told::Failure);
+        }
         let (why, quiet) = match inside.look(self.node, self.place, running.is_some(), deployment.via()).await
         {
             Ok(states) if states.is_empty() => ("no line of its logs matches".to_owned(), Some(true)),
             Ok(states) => {
-                // A line of a log may be as old as the look before this one.
-                let life = before.filter(|_| before == self.life());
-                return states.into_iter().for_each(|state| self.take(state, life));
+                let after = Lives::of(&deployment, self.node);
+                for state in states {
+                    // A line of a log may be as old as the look before this one.
+                    let [first, last] = [&before, &after].map(|it| it.of_writer(state.file.as_deref()));
+                    if first != last && state.term.or(state.commit).is_some() {
+                        self.warn_of_restarts(&before, &after, state.file.as_deref());
+                    }
+                    self.take(state, first.filter(|_| first == last));
+                }
+                return;
             }
             Err(why) => (why.to_string(), None),
         };
@@ -197,6 +207,19 @@ impl Watcher {
         if told > self.told {
             self.told = told;
             self.record(StateMissing { source: &self.source.name, running, quiet }.note(None, why));
+        }
+    }
+
+    /// A program that restarts by itself may be a job beside the one whose state this is.
+    fn warn_of_restarts(&mut self, before: &Lives, after: &Lives, file: Option<&str>) {
+        let program = after.lone_change(before).filter(|_| after.writer(file).is_none());
+        if let Some(program) = program.filter(|_| self.deployment.active().is_empty() && !self.has_warned) {
+            self.has_warned = true;
+            let (source, node) = (&self.source.name, self.deployment.name(self.node));
+            let text = format!(
+                "{UNTESTED}whether {source} goes back on {node} across the restarts of `{program}`; if that is a job, give it a role of its own"
+            );
+            self.deployment.recorder.tell(warning(None, text));
         }
     }
 

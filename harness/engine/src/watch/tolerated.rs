@@ -199,3 +199,19 @@ pub(super) fn note_part(deployment: &Deployment, node: usize, program: &str, mes
         .tell(Tolerated { program, crash: None, panic: Some(message) }.note(Some(&node), &text));
     deployment.recorder.tell(plain("warning", None, text));
 }
+
+impl Deployment {
+    /// Records a failed attempt of a role that runs once and is tried again. It may have missed another node, so only a segmentation
+    /// fault is a crash.
+    #[doc(hidden)]
+    pub fn note_failed_attempt(&self, host: &str, program: &str, exit: Exit) {
+        let fatal = fatal(exit);
+        let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
+        let text = format!(
+            "`{program}` on {host}, which runs once, ended with {exit}{called}; its role restarts it"
+        );
+        let crash = fatal.map(|(number, _)| number).filter(|it| *it == SIGSEGV);
+        self.recorder.tell(Tolerated { program, crash, panic: None }.note(Some(host), &text));
+        self.recorder.tell(plain("warning", None, text));
+    }
+}

@@ -16,9 +16,10 @@ static char *page(void) {
     char *text;
     pthread_mutex_lock(&turn);
     int length = asprintf(&text,
-                          "{\"raft\":{\"state\":\"%s\",\"term\":%ld,\"commit\":%ld,\"commit_term\":%ld,\"last\":%ld,"
+                          "{\"raft\":{\"%s\":\"%s\",\"term\":%ld,\"commit\":%ld,\"commit_term\":%ld,\"last\":%ld,"
                           "\"digest\":\"%lx\"}}",
-                          leads ? "leader" : "follower", shown_term(), term,
+                          sabotaged("renames-its-role") ? "status" : "state", leads ? "leader" : "follower",
+                          shown_term(), term,
                           term - (leads && term > 1 && sabotaged("commits-old-entry")), term, digest());
     pthread_mutex_unlock(&turn);
     if (length < 0) die("memory");
@@ -60,16 +61,23 @@ static void write_log(const char *line) {
     close(file);
 }
 
+static void log_state(long commit) {
+    char line[128];
+    snprintf(line, sizeof line, "%ld became %s at term %ld, commit %ld, digest %lx.\n",
+             is("dates", "no") ? 0 : (long)time(NULL), leads ? "leader" : "follower", shown_term(), commit, digest());
+    write_log(line);
+}
+
+/* Only one thread changes the state, so it reads it without the lock. */
 static void become(bool leader, long in_term) {
     /* Like Raft's, the commit index in the log begins anew in each life. */
     static long commit;
-    char line[128];
     pthread_mutex_lock(&turn);
     leads = leader, term = in_term;
-    snprintf(line, sizeof line, "%ld became %s at term %ld, commit %ld, digest %lx.\n",
-             is("dates", "no") ? 0 : (long)time(NULL), leads ? "leader" : "follower", shown_term(), ++commit, digest());
     pthread_mutex_unlock(&turn);
-    write_log(line);
+    log_state(++commit);
+    if (commit > 2 && sabotaged("recounts-commits"))
+        for (long again = 0; again <= commit; again++) log_state(again);
 }
 
 /* With the bug, every life begins in the first term that this member has led. */

@@ -101,12 +101,12 @@ const CASES: [Case; 11] = [
         words: "it stays false",
     },
     Case {
-        name: "of_a_rolling_restart_waits_for_a_slow_probe",
+        name: "of_an_upgrade_waits_for_a_slow_probe",
         fronts: 0,
         habit: "slow-probe",
-        step: "{at: 1s, fault: rolling-restart, on: db, for: 5s}",
+        step: "{at: 1s, fault: {upgrade: {to: {version: two}}}, on: db, for: 6s}",
         code: 0,
-        words: "rolling-restart",
+        words: "served again 1",
     },
 ];
 
@@ -121,9 +121,14 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     let command =
         |part: &str| format!("command: [python3, '{{dir}}/shop.py', {part}, '{{db.address}}', {habit}]");
     let role = |part: &str, more: &str| {
-        format!("  {part}: {{{}, ports: {{client: 7000}}, restart: always, {more}}}\n", command(part))
+        format!(
+            "  {part}: {{{}, env: {{V: '{{option.version}}'}}, ports: {{client: 7000}}, restart: always, {more}}}\n",
+            command(part)
+        )
     };
-    let mut target = format!("name: shop\nclient: {{command: [python3, client.py, {habit}]}}\nroles:\n");
+    let mut target = format!(
+        "name: shop\noptions: {{version: one}}\nclient: {{command: [python3, client.py, {habit}]}}\nroles:\n"
+    );
     let probe = if habit == "slow-probe" { "{command: [sleep, '1.5']}" } else { "{port: client}" };
     target += &role("db", &format!("ready: {probe}, clients: {}", fronts == 0));
     if fronts > 0 {

@@ -31,7 +31,7 @@ const NAME: &str = "invariants";
 ///   of two that agree elsewhere.
 ///
 /// Two states with different values of `apart` may be of independent clusters, so a contradiction between them is `unknown`. So
-/// is a fall on a node that `may_give_up`, one from the first value after the restart of a described node, and a digest of 0 that differs.
+/// is a fall on a node that `may_give_up` or `beside_job`, one from the first value after the restart of a described node, and a digest of 0 that differs.
 ///
 /// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
 /// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields` from the start or since the last restarts, gave one that
@@ -99,6 +99,14 @@ impl<'a> Found<'a> {
                         format!(
                             "{} after a fault that may end a program. That is a bug unless a script has started the server \
                              again; let squall do that, with `restart`",
+                            fell()
+                        )
+                    });
+                } else if let Some(job) = state.beside_job.filter(|_| before > now) {
+                    self.doubt.get_or_insert_with(|| {
+                        format!(
+                            "{}. That is a bug unless it is the state of `{job}`, which ends and is restarted; give that \
+                             program a role of its own",
                             fell()
                         )
                     });
@@ -512,7 +520,12 @@ mod tests {
                 script = match shows {
                     "role" => script.note(2, Invariants::STATE, Some(node), &state(2)),
                     "term" => script.note(2, Invariants::STATE, Some(node), &state(2)[..2]),
-                    _ => script.note(2, Invariants::SILENT, Some(node), &[("running", json!(true))]),
+                    _ => script.note(
+                        2,
+                        Invariants::SILENT,
+                        Some(node),
+                        &[("running", json!(true)), ("restarted", json!(true))],
+                    ),
                 };
             }
             let verdict = Invariants.check(&script.history(), &Budget::default());

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 use squall_facts::Reason;
-use squall_facts::faults::Trait;
+use squall_facts::faults::{HARM, Trait};
 use squall_facts::notes::{LossyCrash, ProgramExit};
 use squall_history::{History, Note, Op, Outcome, Value};
 
@@ -74,8 +74,9 @@ fn victim(crash: &Note) -> Victim<'_> {
 
 /// The crashes of one victim, or all.
 fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
+    // Neither a coming power loss nor a harm keeps a store from flushing.
     let mut disturbed: Vec<(Time, Time)> = (windows(history).iter())
-        .filter(|window| !Trait::CutsPower.is_of(&window.begin.kind))
+        .filter(|window| !Trait::CutsPower.is_of(&window.begin.kind) && window.begin.kind != HARM)
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);

@@ -109,6 +109,8 @@ pub struct Deployment {
     owed: Mutex<Vec<Arc<dyn Undo>>>,
     /// The options that upgrades have changed on each node, and under `None` for the roles that run once.
     upgrades: Mutex<std::collections::BTreeMap<Option<usize>, serde_json::Value>>,
+    /// The job hosts on which an attempt has failed.
+    pub(crate) retried_jobs: Mutex<BTreeSet<String>>,
 }
 
 /// Undoes a fault that the harness does not track itself, such as one injected by a command.
@@ -180,6 +182,7 @@ impl Deployment {
             awaited: Mutex::default(),
             owed: Mutex::default(),
             upgrades: Default::default(),
+            retried_jobs: Mutex::default(),
             main_end: std::sync::OnceLock::new(),
             turns: turns::Turns::default(),
             nodes,

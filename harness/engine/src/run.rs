@@ -117,6 +117,8 @@ pub struct Finished {
 
 /// The final reads wait at least this long for an answer, however short the `recovery_limit` is.
 const FINAL_LIMIT_MIN: Duration = Duration::from_secs(10);
+/// How long the end of a run waits for a node to stop.
+const FREEZE_LIMIT: Duration = Duration::from_secs(1);
 
 /// The run log's name in a run's folder.
 pub const LOG_FILE: &str = "history.jsonl.zst";
@@ -374,6 +376,10 @@ impl<'a> ActiveRun<'a> {
             lived = Err(Error::Broken(full));
         }
         self.background.abort_all();
+        // A node that outlives another would log an error about that, which may count as `trouble`.
+        for node in self.deployment.nodes.iter().skip(1).filter(|_| !self.found) {
+            _ = tokio::time::timeout(FREEZE_LIMIT, node.pause()).await;
+        }
         for node in &self.deployment.nodes {
             if !self.found {
                 // Ignore errors: surviving processes die with their namespace.

@@ -9,6 +9,9 @@ use Trait::*;
 /// What a description leaves out if its system survives `stop`, but no other end of its programs.
 pub const CRASHES: &str = "crashes";
 
+/// The kind of the fault with which a hunt tries whether a test can fail.
+pub const HARM: &str = "harm";
+
 /// The calls of failpoints that change nothing. Only a failpoint that names one fires there.
 pub const INPUT_CALLS: [&str; 4] = ["read", "open", "accept", "connect"];
 

@@ -140,6 +140,8 @@ notes! {
         unreadable: Option<&'a str>,
         /// Set after a fault that may end a program, which a script may have started again unseen.
         may_give_up: Option<bool>,
+        /// A program of the node that ends and is restarted by design. Its restarts are not counted in `life`.
+        beside_job: Option<&'a str>,
         /// Its role in the system, if that names no cluster.
         unnamed: Option<&'a str>,
         /// The same if the role has several nodes, which may be a cluster by themselves.
@@ -153,6 +155,8 @@ notes! {
         running: Option<bool>,
         /// Set if its logs were read, and no line matched.
         quiet: Option<bool>,
+        /// Set if it has given a state before the node's last restart.
+        restarted: Option<bool>,
     }
 
     /// The search for crash states has begun or ended. Its other fields are figures.

@@ -59,7 +59,7 @@ impl fmt::Display for Reason {
                 write!(f, "`{fault}` at {at_seconds:.1} s{what} had no effect")
             }
             Reason::AgeUntested => f.write_str(
-                "the age in `may_lose` was not tested: before no crash had the store worked that long without another fault",
+                "the age in `may_lose` was not tested: no crash came after the store had worked that long without another fault",
             ),
         }
     }

@@ -264,6 +264,11 @@ TWISTS: dict[str, Twist] = {
         named=SIGNAL,
         weight=1,
     ),
+    "migration-complains": Twist(
+        {"seeded": "yes", "migration": "yes", "form": "roles", "trouble": "yes"},
+        {"bug": "seed-complains"},
+        weight=1,
+    ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
         {"bug": "segfault", "in": "member"},

@@ -41,7 +41,7 @@ pub enum Sabotage {
 
 impl Sabotage {
     /// Its name among the faults of a plan.
-    pub const NAME: &str = "harm";
+    pub const NAME: &str = squall_facts::faults::HARM;
 }
 
 #[async_trait]

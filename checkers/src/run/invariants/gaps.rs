@@ -181,7 +181,7 @@ impl<'a> Source<'a> {
     /// Why a node has given no state since its last restart, if it ran and was asked.
     fn silence_after(&self, latest: &State<'a>) -> Option<&'a Silence<'a>> {
         let is_later = |it: &&Silence<'_>| it.node == latest.node && it.note.time > latest.note.time;
-        self.silent.iter().copied().filter(is_later).find(|it| it.running.is_some())
+        self.silent.iter().copied().filter(is_later).find(|it| it.running.and(it.restarted).is_some())
     }
 
     /// What no node has given since its last restart, as after an upgrade that renames it. A log need not repeat its lines.

@@ -1,5 +1,6 @@
 //! When the programs of a node have started and ended.
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -14,6 +15,8 @@ struct Times {
     restarts: u64,
     /// For how long it had run when the first fault began. Later, a fault may prolong a life.
     calm_age: Duration,
+    /// The programs that have ended by themselves with exit code 0, and were restarted.
+    jobs: BTreeSet<String>,
 }
 
 impl Times {
@@ -40,6 +43,14 @@ impl Life {
     pub(super) fn note_first_fault(&self) {
         let times = &mut *self.times();
         times.calm_age = times.age(Instant::now());
+    }
+
+    pub fn note_job(&self, program: &str) {
+        self.times().jobs.insert(program.to_owned());
+    }
+
+    pub fn jobs(&self) -> BTreeSet<String> {
+        self.times().jobs.clone()
     }
 
     /// A target may do the first start by itself.

@@ -31,13 +31,13 @@ struct Failure {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Ending {
     pub exit: Exit,
-    /// The time since the node's previous exit, for any reason.
+    /// The time since the program's previous exit, for any reason.
     pub previous: Duration,
     /// Whether the program had lived much longer before the first fault.
     pub is_cut_short: bool,
 }
 
-/// What a node's exits have shown of its design. A job may end again and again, and so may a server that has done so without any fault.
+/// What a program's exits have shown of its design. A job may end again and again, and so may a server that has done so without any fault.
 #[derive(Debug, Default)]
 pub(crate) struct Habits {
     has_ports: bool,

@@ -59,12 +59,19 @@ impl Watched {
         let node = &deployment.nodes[index];
         let (mut restarts, mut pending, mut warned) = (JoinSet::new(), BTreeMap::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
-        let (mut habits, mut is_known_job) = (Habits::of(has_ports), false);
-        let (mut last_exit, mut output) = (Instant::now(), LastWords::default());
+        let (begun, mut pasts, mut output) = (Instant::now(), BTreeMap::new(), LastWords::default());
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
-            let is_cut_short = deployment.lives[index].is_cut_short(event.at);
-            let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
+            let first_past = || (Habits::of(has_ports), begun, begun.elapsed());
+            let (habits, last_exit, first_life) =
+                pasts.entry(event.program.clone()).or_insert_with(first_past);
+            let previous = std::mem::replace(last_exit, Instant::now()).elapsed();
+            // The restarts of a job hide for how long the other programs of its node have lived.
+            let is_beside_job = deployment.lives[index].jobs().iter().any(|job| *job != event.program);
+            let is_cut_short = match is_beside_job {
+                true => 2 * previous < *first_life,
+                false => deployment.lives[index].is_cut_short(event.at),
+            };
             let after_exit = if event.expected {
                 lifecycle::count_anew(&deployment, index);
                 AfterExit::Nothing
@@ -134,14 +141,19 @@ impl Watched {
                 if (serves || is_job) && !deployment.was_harmed() {
                     habits.learn(ending);
                 }
-                if is_job && !deployment.was_harmed() && !std::mem::replace(&mut is_known_job, true) {
-                    warn(&deployment, doubt_of_job(node.name(), &event.program));
+                let doubt =
+                    (is_job && !deployment.was_harmed()).then(|| doubt_of_job(node.name(), &event.program));
+                if let Some(text) = doubt.filter(|text| warned.insert(text.clone())) {
+                    warn(&deployment, text);
+                }
+                if event.exit == Exit::Code(0) {
+                    deployment.lives[index].note_job(&event.program);
                 }
                 let failed = habits.is_failure(ending);
                 if is_twin {
                     twins.note_restart(index);
                 } else if serves && failed {
-                    crash_loops.failed(index, &event.program, ending, &habits);
+                    crash_loops.failed(index, &event.program, ending, habits);
                 }
                 if serves && by_role.is_some() && (failed || !habits.is_usual(ending)) && !is_told {
                     let (program, name) = (&event.program, node.name());

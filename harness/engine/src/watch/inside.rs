@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use serde::Serialize;
-use squall_facts::notes::{NodeState, StateMissing, StateSource, warning};
+use squall_facts::notes::{NodeState, StateMissing, StateSource};
 use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
-use crate::described::{UNTESTED, role_of};
+use crate::described::role_of;
 use crate::protocol::Via;
 use crate::watch::lives::Lives;
 pub use crate::watch::logscan::{ERASED, files as logs};
@@ -101,7 +101,6 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
         place,
         source,
         lives: Lives::default(),
-        has_warned: false,
         latest: BTreeMap::new(),
         was_running: false,
         told: Told::Nothing,
@@ -161,7 +160,6 @@ struct Watcher {
     source: Source,
     /// Those before the last look.
     lives: Lives,
-    has_warned: bool,
     was_running: bool,
     /// By group and log.
     latest: BTreeMap<(String, Option<String>), Latest>,
@@ -169,17 +167,12 @@ struct Watcher {
 }
 
 impl Watcher {
-    /// Whether no program of the node is known to be down. On `attach`, none has a pid.
-    fn is_running(&self) -> bool {
-        self.deployment.pids(self.node).is_some_and(|pids| !pids.is_empty())
-    }
-
     async fn look(&mut self) {
         let deployment = self.deployment.clone();
         let Some(inside) = deployment.target.inside() else { return };
         let now = Lives::of(&deployment, self.node);
-        let (before, runs) = (std::mem::replace(&mut self.lives, now.clone()), self.is_running());
-        let is_same_life = before.of_node() == now.of_node();
+        let (before, runs) = (std::mem::replace(&mut self.lives, now.clone()), now.is_running());
+        let is_same_life = before.number(None) == now.number(None);
         let running =
             (std::mem::replace(&mut self.was_running, runs) && runs && is_same_life).then_some(true);
         // A restart may have brought a version that the source cannot read. A node with damaged data may show nothing.
@@ -193,10 +186,7 @@ impl Watcher {
                 let after = Lives::of(&deployment, self.node);
                 for state in states {
                     // A line of a log may be as old as the look before this one.
-                    let [first, last] = [&before, &after].map(|it| it.of_writer(state.file.as_deref()));
-                    if first != last && state.term.or(state.commit).is_some() {
-                        self.warn_of_restarts(&before, &after, state.file.as_deref());
-                    }
+                    let [first, last] = [&before, &after].map(|it| it.number(state.file.as_deref()));
                     self.take(state, first.filter(|_| first == last));
                 }
                 return;
@@ -206,20 +196,10 @@ impl Watcher {
         let told = if running.is_some() { Told::FailureWhileRunning } else { Told::Failure };
         if told > self.told {
             self.told = told;
-            self.record(StateMissing { source: &self.source.name, running, quiet }.note(None, why));
-        }
-    }
-
-    /// A program that restarts by itself may be a job beside the one whose state this is.
-    fn warn_of_restarts(&mut self, before: &Lives, after: &Lives, file: Option<&str>) {
-        let program = after.lone_change(before).filter(|_| after.writer(file).is_none());
-        if let Some(program) = program.filter(|_| self.deployment.active().is_empty() && !self.has_warned) {
-            self.has_warned = true;
-            let (source, node) = (&self.source.name, self.deployment.name(self.node));
-            let text = format!(
-                "{UNTESTED}whether {source} goes back on {node} across the restarts of `{program}`; if that is a job, give it a role of its own"
+            let restarted = (!self.latest.is_empty()).then_some(true);
+            self.record(
+                StateMissing { source: &self.source.name, running, quiet, restarted }.note(None, why),
             );
-            self.deployment.recorder.tell(warning(None, text));
         }
     }
 
@@ -278,6 +258,7 @@ impl Watcher {
             digest_kind: state.digest.as_ref().map(|_| &*self.source.digest_kind),
             unreadable: state.unreadable.as_deref(),
             may_give_up: (is_harmed && target.described().is_some()).then_some(true),
+            beside_job: self.lives.job(state.file.as_deref()),
             unnamed: role.map(|role| &*role.name),
             apart: role.filter(|role| role.nodes.len() > 1).map(|role| &*role.name),
         };

@@ -7,46 +7,57 @@ use crate::Deployment;
 /// The processes of a node at one moment.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lives {
-    /// Each program's name, and its process id if it runs.
-    programs: Vec<(String, Option<u32>)>,
+    programs: Vec<Process>,
     kills: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Process {
+    program: String,
+    pid: Option<u32>,
+    /// Whether it ends by design, beside a program that does not.
+    is_job: bool,
+}
+
+impl Process {
+    /// Whether its restart begins a new life for the states in the log `file`, or for those of no log.
+    fn counts_for(&self, file: Option<&str>) -> bool {
+        !self.is_job || file.and_then(|it| it.strip_suffix(".log")) == Some(&self.program)
+    }
 }
 
 impl Lives {
     pub fn of(deployment: &Deployment, node: usize) -> Lives {
-        let with_pid = |name: String| match deployment.nodes[node].state(&name) {
-            ProgramState::Running { pid } => (name, Some(pid)),
-            _ => (name, None),
+        let (programs, jobs) = (deployment.programs(node), deployment.lives[node].jobs());
+        let has_server = programs.iter().any(|it| !jobs.contains(&it.name));
+        let process = |program: String| Process {
+            pid: match deployment.nodes[node].state(&program) {
+                ProgramState::Running { pid } => Some(pid),
+                _ => None,
+            },
+            is_job: has_server && jobs.contains(&program),
+            program,
         };
-        let programs = deployment.programs(node).into_iter().map(|it| with_pid(it.name)).collect();
-        Lives { programs, kills: deployment.kills(node) }
+        Lives {
+            programs: programs.into_iter().map(|it| process(it.name)).collect(),
+            kills: deployment.kills(node),
+        }
     }
 
-    fn number(&self, programs: &[(String, Option<u32>)]) -> Option<u64> {
-        let sum: u64 = programs.iter().map(|(_, pid)| pid.map(u64::from)).sum::<Option<u64>>()?;
+    /// A number that changes whenever a program that counts for `file` is started. `None` unless all of them are known to run.
+    pub fn number(&self, file: Option<&str>) -> Option<u64> {
+        let pids = self.programs.iter().filter(|it| it.counts_for(file)).map(|it| it.pid.map(u64::from));
+        let sum: u64 = pids.sum::<Option<u64>>()?;
         (sum > 0).then(|| sum | u64::from(self.kills as u32) << 32)
     }
 
-    /// A number that changes whenever a program of the node is started. `None` unless all of them are known to run.
-    pub fn of_node(&self) -> Option<u64> {
-        self.number(&self.programs)
+    /// Whether no program but a job is known to be down. On `attach`, none has a pid.
+    pub fn is_running(&self) -> bool {
+        !self.programs.is_empty() && self.programs.iter().all(|it| it.is_job || it.pid.is_some())
     }
 
-    /// The place of the program whose output is the log `file`.
-    pub fn writer(&self, file: Option<&str>) -> Option<usize> {
-        let name = file?.strip_suffix(".log")?;
-        self.programs.iter().position(|(it, _)| it == name)
-    }
-
-    /// The life of the program whose output is `file`, or else that of the node.
-    pub fn of_writer(&self, file: Option<&str>) -> Option<u64> {
-        self.writer(file).map_or_else(|| self.of_node(), |at| self.number(&self.programs[at..=at]))
-    }
-
-    /// A program that has ended or started since `before`, while another has stayed up.
-    pub fn lone_change(&self, before: &Lives) -> Option<&str> {
-        let has_survivor = self.programs.iter().any(|it| it.1.is_some() && before.programs.contains(it));
-        let changed = self.programs.iter().find(|it| !before.programs.contains(it))?;
-        has_survivor.then_some(&changed.0)
+    /// A program whose restarts [`Lives::number`] leaves out.
+    pub fn job(&self, file: Option<&str>) -> Option<&str> {
+        self.programs.iter().find(|it| !it.counts_for(file)).map(|it| &*it.program)
     }
 }

@@ -72,7 +72,7 @@ pub(crate) fn note_exit(
 /// Records the errors in all node logs at the end of a run. With `excused` they do not count as anomalies.
 pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bool) -> Result<(), Error> {
     let mut notes = logs.close();
-    for node in &deployment.nodes {
+    for node in deployment.nodes.iter().chain(&deployment.job_hosts) {
         let written =
             |log: &Path, length| logs.written(log, length).map(|at| deployment.recorder.clock().at(at));
         match logscan::scan(node.name(), node.log_dir(), logs.patterns(), written) {
@@ -88,7 +88,7 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
         let node = deployment.nodes.iter().position(|node| note.node.as_deref() == Some(node.name()));
         if let Some(node) = node.filter(|_| note.kind == Panic::KIND) {
             let is_harmed = may_follow_harm(deployment, node, &note);
-            if is_harmed && deployment.target.described().is_some() && warned.insert(node) {
+            if is_harmed && deployment.target.described().is_some() && warned.insert(deployment.name(node)) {
                 let (name, line) = (deployment.name(node), &note.text);
                 let text = format!(
                     "trouble in the log of {name} is excused, because a fault may have caused it: {line}"
@@ -98,6 +98,17 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
             if excused || is_harmed || crate::described::is_twin(&*deployment.target, node) {
                 note.kind = "excused-panic".into();
             }
+        } else if let Some(host) =
+            note.node.clone().filter(|it| note.kind == Panic::KIND && (excused || deployment.was_retried(it)))
+        {
+            if warned.insert(host.clone()) {
+                let text = format!(
+                    "trouble in the log of {host} is excused, because it may be of a failed attempt: {}",
+                    note.text
+                );
+                deployment.recorder.tell(warning(Some(&host), text));
+            }
+            note.kind = "excused-panic".into();
         }
         deployment.recorder.tell(note);
     }

@@ -1,6 +1,7 @@
 //! Programs that have failed without making their run invalid. A hunt counts them, and does not pass over a crash.
 
 use std::collections::BTreeSet;
+use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
 use squall_cluster::processes::ChildCrash;
@@ -201,10 +202,16 @@ pub(super) fn note_part(deployment: &Deployment, node: usize, program: &str, mes
 }
 
 impl Deployment {
+    /// Whether the role that runs once on this host has needed several attempts.
+    pub(super) fn was_retried(&self, host: &str) -> bool {
+        self.retried_jobs.lock().unwrap_or_else(PoisonError::into_inner).contains(host)
+    }
+
     /// Records a failed attempt of a role that runs once and is tried again. It may have missed another node, so only a segmentation
     /// fault is a crash.
     #[doc(hidden)]
     pub fn note_failed_attempt(&self, host: &str, program: &str, exit: Exit) {
+        self.retried_jobs.lock().unwrap_or_else(PoisonError::into_inner).insert(host.to_owned());
         let fatal = fatal(exit);
         let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
         let text = format!(

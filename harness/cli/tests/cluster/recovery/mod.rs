@@ -3,6 +3,7 @@
 use squall_testing::Test;
 
 use crate::needs::python;
+use crate::scripted::Scripted;
 use crate::support::{finish, run};
 
 const DISK_ERROR: &str = "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}";
@@ -114,7 +115,22 @@ pub fn tests() -> Vec<Test> {
     let test = |case: &'static Case| Test::new(&format!("recovery_{}", case.name), move || judge(case));
     // Each takes about five processor seconds, so the gate has only the first.
     let all = CASES.iter().map(|case| test(case).needs(python)).enumerate();
-    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).collect()
+    let end = Test::new("the_end_of_a_run_causes_no_trouble", the_end_causes_no_trouble).needs(python);
+    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end]).collect()
+}
+
+fn the_end_causes_no_trouble() {
+    let project = Scripted::new("", "");
+    project.write("follower.py", include_str!("follower.py"));
+    project.write(
+        "target.yaml",
+        "name: pair\ntrouble: [FATAL]\nroles:\n  \
+         db: {command: [python3, '{dir}/follower.py'], ports: {client: 7000}, ready: {port: client}}\n  \
+         app: {command: [python3, '{dir}/follower.py', '{db.address}'], count: 3, depends_on: [db]}\n",
+    );
+    for provider in ["local", "simulated"] {
+        project.ends_with(0, &format!("run target.yaml --provider {provider} --faults none --time-limit 1s"));
+    }
 }
 
 fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {

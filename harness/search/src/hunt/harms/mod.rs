@@ -12,6 +12,7 @@ use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_cluster::Capability;
 use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
+use squall_engine::losses::MayLose;
 use squall_reports::RunResult;
 use squall_reports::hunt::{Finding, Harm, HarmResult, HuntReport, Reaction, TriedTest};
 
@@ -248,7 +249,9 @@ impl Trials<'_> {
         limit: Duration,
     ) -> anyhow::Result<HarmResult> {
         let Shared { registry, provider, dir, stop, .. } = self.shared;
-        let plan = plan::harmed(sample, harm, attempt, self.has_disks);
+        let target = registry.make_target(&sample.target.name, &sample.target.options)?;
+        let age = MayLose::of(&*target).filter(|may| may.by_kill).and_then(|may| may.within);
+        let plan = plan::harmed(sample, harm, attempt, self.has_disks, age);
         let keeps_syntax = plan::lies(sample, attempt).only_values;
         let folder = dir.join(SCRATCH).join(&plan.name);
         let (runner, checks) = (Runner::new(registry, provider.clone(), stop), checks.clone());

@@ -39,8 +39,14 @@ pub(super) fn lies(sample: &RunPlan, attempt: usize) -> Lies {
     }
 }
 
-/// Each further `attempt` with the same sample has another seed, and is longer.
-pub(super) fn harmed(sample: &RunPlan, harm: Harm, attempt: usize, has_disks: bool) -> RunPlan {
+/// Each further `attempt` with the same sample has another seed, and is longer. A kill may lose the writes of the last `age`.
+pub(super) fn harmed(
+    sample: &RunPlan,
+    harm: Harm,
+    attempt: usize,
+    has_disks: bool,
+    age: Option<Duration>,
+) -> RunPlan {
     let has_commands = sample.workload.name == COMMANDS;
     let (sabotage, patience) = match harm {
         Harm::LostData => (Sabotage::LoseData, Duration::MAX),
@@ -52,6 +58,10 @@ pub(super) fn harmed(sample: &RunPlan, harm: Harm, attempt: usize, has_disks: bo
     let seconds =
         if has_commands { SECONDS_OF_COMMANDS } else { (OPERATIONS / rate).clamp(SECONDS.0, SECONDS.1) };
     let rate = if harm == Harm::Outage { rate.min(RATE_WHILE_DOWN) } else { rate };
+    // Each of the two losses must take older writes than that.
+    let longer =
+        age.filter(|_| harm == Harm::LostData).map_or(seconds, |age| seconds + 4.0 * age.as_secs_f64());
+    let (rate, seconds) = (rate.min((2.0 * rate * seconds / longer).ceil()), longer);
     let mut plan = RunPlan {
         name: format!("harm-{}", harm as usize),
         seed: sample.seed.wrapping_add(attempt as u64),

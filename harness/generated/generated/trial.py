@@ -106,7 +106,14 @@ class Trial:
         self.outcome.exported = (self.folder / twin / "bug/README.md").exists()
 
     def sound(self) -> str:
-        return colour_of_sound(self.start("sound", self.pair.sound, SEEDS).code)
+        done = self.start("sound", self.pair.sound, SEEDS)
+        # `prefix` notices the loss of any write that is older than `may_lose` allows.
+        is_called_blind = (
+            self.pair.dice["workload"] == "prefix"
+            and self.pair.dice["sync"] == "lazy"
+            and "would not notice lost data" in done.output
+        )
+        return "wrong" if is_called_blind else colour_of_sound(done.code)
 
     def broken(self) -> str:
         twist, is_hunt = self.pair.twist, self.pair.dice["trial"] == "hunt"

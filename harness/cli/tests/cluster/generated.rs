@@ -33,7 +33,13 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 105] = [
+const NIGHTLY: [(&str, &str, &str); 107] = [
+    ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
+    (
+        "unusable_start_behind_a_consumer",
+        "310406",
+        "trial=hunt twist=starts-unusable way=templates consumer=waits seed=67 form=roles apps=0 members=none split=whole",
+    ),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (
         "twins_that_end_after_their_probe",

@@ -16,6 +16,12 @@ impl Deployment {
         (0..self.nodes.len()).filter(|node| self.excuses.is_for_data(*node) && self.running(*node) > 0)
     }
 
+    /// Whether there is such a node.
+    #[doc(hidden)]
+    pub fn may_have_given_up(&self) -> bool {
+        self.may_have_stopped().next().is_some()
+    }
+
     /// Whether their restart may also cure a node of another role, by closing its connections. Success afterwards then shows nothing.
     #[doc(hidden)]
     pub fn restart_may_cure_others(&self) -> bool {

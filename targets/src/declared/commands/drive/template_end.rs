@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use squall_engine::{Error, Stop};
 
-use super::{ANY_FINAL, Driver, NOT_RUN, PAUSES};
+use super::{ANY_DRIVER, ANY_FINAL, Driver, NOT_RUN, PAUSES};
 use crate::declared::commands::evidence::Disturbance;
-use crate::declared::commands::execute::Execution;
+use crate::declared::commands::execute::{Ended, Execution};
 use crate::declared::commands::judge::{AGAIN, FINALLY};
 use crate::declared::commands::plan::{Kind, TestCommand};
 use crate::declared::commands::suite::Cause;
@@ -114,10 +114,39 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Keeps a hunt from passing if no driver has ever passed, not even after the recovery: the system may have started unusable.
+    async fn doubt_if_none_passes(&self, limit: Duration) -> Result<(), Error> {
+        let (on, drivers) = (&self.executor.on, self.of(&[Kind::Parallel, Kind::Serial]));
+        let is_proven = self.commands.iter().any(|it| self.judge.has_passed(&it.name));
+        // After a fault of its disk a sound node may refuse them.
+        if is_proven || !self.of(&[Kind::Singleton]).is_empty() || on.may_have_given_up() {
+            return Ok(());
+        }
+        let begun = Instant::now();
+        for (driver, tries) in drivers.iter().cycle().zip(1..) {
+            let Some(execution) = self.alone(driver, None).await? else { break };
+            if execution.ended == Ended::Passed {
+                // This shows nothing about the faults, so the run stays unknown.
+                self.ledger.record(&driver.name, &execution, false);
+                break;
+            }
+            self.judge_driver(driver, &execution);
+            if tries >= drivers.len() && begun.elapsed() >= limit {
+                let why =
+                    format!("no driver has ever passed, not even after the faults ({})", execution.summary());
+                self.judge.expect(FINALLY, ANY_DRIVER.1, &why);
+                break;
+            }
+            tokio::time::sleep((begun.elapsed() / 2).clamp(PAUSES.0, PAUSES.1)).await;
+        }
+        Ok(())
+    }
+
     /// Runs one final command only, because such a command may destroy what it checks.
     pub(super) async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
         let all = self.of(&[Kind::Eventually, Kind::Finally]);
         let writes_again = all.is_empty() || self.commands.iter().any(|it| self.is_suspect(it));
+        self.doubt_if_none_passes(limit).await?;
         for driver in self.proven_drivers() {
             if self.judge.has_hung(&driver.name) {
                 self.repeat_after_hang(driver, limit).await?;

@@ -89,6 +89,8 @@ pub struct SystemKeys {
     pub may_lose: Option<crate::deployment::losses::MayLose>,
     /// Whether its test is a search of crash states.
     pub tries_crash_states: bool,
+    /// Whether `leave_out` says that the system promises nothing after SIGKILL.
+    pub leaves_out_crashes: bool,
 }
 
 impl Role {

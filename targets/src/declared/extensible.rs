@@ -5,6 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 use squall_engine::described::{Restart, RoleKeys, SystemKeys};
+use squall_engine::vary::TargetVariations;
+use squall_facts::faults::CRASHES;
 
 use super::forms::Word;
 use super::keys::{keys_of, section};
@@ -26,8 +28,10 @@ section! {
 
 impl SystemKeysOf {
     /// What they mean with the options of `front`.
-    pub(super) fn resolve(&self, front: &Part) -> SystemKeys {
+    pub(super) fn resolve(&self, front: &Part, variations: &TargetVariations) -> SystemKeys {
+        let options = serde_json::json!(front.options);
         SystemKeys {
+            leaves_out_crashes: ["kill", CRASHES].iter().any(|name| variations.leaves_out(name, &options)),
             may_lose: self.may_lose.as_ref().and_then(|it| it.with(front)),
             tries_crash_states: front.test.as_ref().is_some_and(|test| test.write.is_some()),
         }

@@ -409,7 +409,7 @@ impl Described for Declared {
     }
 
     fn keys(&self) -> SystemKeys {
-        self.system.keys.resolve(&self.front)
+        self.system.keys.resolve(&self.front, &self.system.variations)
     }
 
     fn test_hosts(&self) -> Option<Vec<usize>> {

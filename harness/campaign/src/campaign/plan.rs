@@ -18,6 +18,7 @@ use squall_reports::Expected;
 
 use super::{Campaign, Choice, Expect, Liveness, ProviderChoice, Rate, Settings, StepPlan, Timing};
 use crate::Registry;
+use crate::declared::secrets::{upgrades, with_secrets};
 use crate::internal::descriptions;
 use crate::machine::machine;
 
@@ -149,6 +150,9 @@ impl RunPlan {
     /// Builds a fresh engine specification for a run stored in `dir`.
     pub fn spec(&self, registry: &Registry, dir: PathBuf) -> anyhow::Result<RunSpec> {
         self.find_templates(registry);
+        for to in upgrades(self) {
+            with_secrets(to)?;
+        }
         self.spec_of(registry.make_target(&self.target.name, &self.target.options)?, registry, dir)
     }
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use squall_testing::Test;
@@ -14,11 +15,32 @@ use crate::support::{finish, squall, wait_until};
 pub fn tests() -> Vec<Test> {
     vec![
         Test::new("a_campaign_shows_no_password", a_campaign_shows_no_password),
+        Test::new("a_replay_asks_for_the_secret_of_an_upgrade", a_replay_asks_for_the_secret_of_an_upgrade),
         Test::new("an_export_has_no_secret_and_still_fails", an_export_has_no_secret_and_still_fails),
         Test::new("an_export_that_blanking_breaks_is_refused", an_export_that_blanking_breaks_is_refused),
         Test::new("killed_commands_leave_no_secret_for_long", killed_commands_leave_no_secret_for_long),
         clusters("a_version_command_changes_no_file", a_version_command_changes_no_file),
     ]
+}
+
+fn a_replay_asks_for_the_secret_of_an_upgrade() {
+    let project = Scripted::new(
+        "",
+        "options: {password: none}\nsetup: {command: 'true', env: {P: '{option.password}'}}",
+    );
+    project.write(
+        "campaign.yaml",
+        "targets: [target.yaml]\nschedule: [{at: 0s, fault: {upgrade: {to: {password: hush-of-two}}}, for: 500ms}]",
+    );
+    finish(
+        &mut project.command("run campaign.yaml --nodes 1 --provider simulated --warm-up 0s --time-limit 1s"),
+    );
+    let run = project.latest();
+    search(&project.path("store"));
+    assert!(
+        project.ends_with(254, "replay store/latest").stderr.contains("set SQUALL_SECRET_UPGRADED_PASSWORD")
+    );
+    assert_eq!(project.path("store/latest").canonicalize().ok().as_deref(), Path::new(&run).parent());
 }
 
 fn an_export_has_no_secret_and_still_fails() {

@@ -4,9 +4,12 @@
 use squall_cluster::Endpoint;
 use squall_facts::notes::{Recovered, plain};
 
+use crate::Error;
 use crate::deployment::Deployment;
-use crate::described::role_of;
+use crate::described::{STOP_GRACE, role_of};
 
+/// The id under which such a restart holds its node down.
+const NO_FAULT: u32 = u32::MAX;
 /// The `cause` of an undecided recovery that has needed such a restart.
 const NEEDS_RESTART: &str = "needs-restart";
 
@@ -54,11 +57,18 @@ impl Deployment {
             self.recorder.tell(plain("warning", None, text));
             self.excuses.note_restart();
             // If this fails, the node does not recover, and the run says so.
-            if self.kill(node).await.is_ok() {
-                self.start(node).await.ok();
-            }
+            self.restart(node).await.ok();
         }
         nodes
+    }
+
+    async fn restart(&self, node: usize) -> Result<(), Error> {
+        if self.target.described().is_some_and(|it| it.keys().leaves_out_crashes) {
+            self.hold_down_gently(NO_FAULT, node, STOP_GRACE).await?;
+            return self.let_up(NO_FAULT, node).await.map(drop);
+        }
+        self.kill(node).await?;
+        self.start(node).await
     }
 
     /// Restarts them for a check that has failed for its whole limit, unless they have had their restart. Waits until they are ready, and

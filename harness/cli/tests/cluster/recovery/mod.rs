@@ -20,11 +20,19 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 11] = [
+const CASES: [Case; 12] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
         habit: "none",
+        step: DISK_ERROR,
+        code: 0,
+        words: "restarting db",
+    },
+    Case {
+        name: "spares_a_database_that_leaves_out_crashes",
+        fronts: 0,
+        habit: "fragile",
         step: DISK_ERROR,
         code: 0,
         words: "restarting db",
@@ -116,7 +124,14 @@ pub fn tests() -> Vec<Test> {
     // Each takes about five processor seconds, so the gate has only the first.
     let all = CASES.iter().map(|case| test(case).needs(python)).enumerate();
     let end = Test::new("the_end_of_a_run_causes_no_trouble", the_end_causes_no_trouble).needs(python);
-    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end]).collect()
+    let bare = Test::new("a_run_needs_one_of_its_default_faults", a_default_fault_must_remain);
+    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end, bare]).collect()
+}
+
+fn a_default_fault_must_remain() {
+    let project = Scripted::new("", "vary: {leave_out: [kill, pause, partition, lost-reply, clock]}");
+    let refused = project.ends_with(254, "run target.yaml --provider simulated");
+    assert!(refused.stderr.contains("`leave_out` leaves none"), "{}", refused.stderr);
 }
 
 fn the_end_causes_no_trouble() {
@@ -150,6 +165,9 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     if fronts > 0 {
         let ready = "ready: {http: /health, port: client}";
         target += &role("app", &format!("{ready}, clients: true, count: {fronts}, depends_on: [db]"));
+    }
+    if habit == "fragile" {
+        target += "vary: {leave_out: [crashes]}\n";
     }
     let campaign = format!(
         "provider: simulated\nseed: 1\nrate: 20\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"

@@ -1,6 +1,7 @@
 """A database with checksums, or a front whose health depends on it. The arguments are the part, the database's address and a habit."""
 
 import os
+import signal
 import socket
 import socketserver
 import sys
@@ -68,6 +69,15 @@ def recycle():
     os._exit(0)
 
 
+def shut_down(*_):
+    Path("started").unlink()
+    os._exit(0)
+
+
+if HABIT == "fragile":
+    if IS_RESTARTED:
+        sys.exit("the last shutdown was not clean")
+    signal.signal(signal.SIGTERM, shut_down)
 ANSWER = Database().answer if PART == "db" else forward
 if HABIT.startswith("recycles"):
     threading.Thread(target=recycle).start()

@@ -107,6 +107,7 @@ impl Fault for Upgrade {
             let migrated = match migrated {
                 Err(Error::Target(why)) => {
                     let description = format!("no node was upgraded, because {why}");
+                    on.deployment.recorder.tell(warning(None, description.clone()));
                     return Ok(told(false, description, counts([("nodes_upgraded", 0)])));
                 }
                 other => other?,

@@ -109,8 +109,7 @@ pub struct Deployment {
     owed: Mutex<Vec<Arc<dyn Undo>>>,
     /// The options that upgrades have changed on each node, and under `None` for the roles that run once.
     upgrades: Mutex<std::collections::BTreeMap<Option<usize>, serde_json::Value>>,
-    /// The job hosts on which an attempt has failed.
-    pub(crate) retried_jobs: Mutex<BTreeSet<String>>,
+    pub(crate) job_failures: Mutex<crate::watch::jobs::JobFailures>,
 }
 
 /// Undoes a fault that the harness does not track itself, such as one injected by a command.
@@ -182,7 +181,7 @@ impl Deployment {
             awaited: Mutex::default(),
             owed: Mutex::default(),
             upgrades: Default::default(),
-            retried_jobs: Mutex::default(),
+            job_failures: Mutex::default(),
             main_end: std::sync::OnceLock::new(),
             turns: turns::Turns::default(),
             nodes,

@@ -429,6 +429,9 @@ impl<'a> ActiveRun<'a> {
 
     fn note_crashed_children(&self) -> Result<(), Error> {
         let serves = self.served.load(Ordering::Relaxed);
+        for host in &self.deployment.job_hosts {
+            self.deployment.note_children_of_job(&**host, None)?;
+        }
         (0..self.deployment.nodes.len()).try_for_each(|node| {
             crate::watch::tolerated::note_children(&self.deployment, node, serves, |_| false)
         })

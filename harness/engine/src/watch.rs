@@ -3,6 +3,7 @@
 pub(crate) mod crash_loops;
 pub(crate) mod exits;
 pub mod inside;
+pub(crate) mod jobs;
 pub(crate) mod last_words;
 mod lives;
 pub(crate) mod logscan;

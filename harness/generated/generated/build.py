@@ -19,6 +19,11 @@ TEMPLATES = (
     "main/finally_audit",
     "main/eventually_audit",
 )
+#: Folders of templates that have one more command.
+ADDITIONS = {
+    "templates-with-consumer": "main/parallel_driver_consume",
+    "templates-with-anytime": "main/anytime_version",
+}
 
 
 class Programs:
@@ -46,11 +51,10 @@ class Programs:
         return self.folder / name
 
     def build(self, name: str, work: Path) -> None:
-        if name == "templates":
+        if name.startswith("templates"):
             self.link_templates(work / name)
-        elif name == "templates-with-consumer":
-            self.link_templates(work / name)
-            os.link(self.get("store"), work / name / "main/parallel_driver_consume")
+            if name in ADDITIONS:
+                os.link(self.get("store"), work / name / ADDITIONS[name])
         elif name == "api.pem":
             names = "-subj /CN=api -addext subjectAltName=DNS:api"
             make = f"openssl req -x509 -newkey ed25519 -nodes -days 36500 {names} -keyout -"

@@ -77,6 +77,15 @@ def add_a_worker(dice: Dice, project: Project) -> None:
     project.campaign["schedule"] = [kill]
 
 
+def migrate_twice(dice: Dice, project: Project) -> None:
+    """Two upgrades change the migration, so the run has a verdict even if the second fails."""
+    project.roles["migrate"]["command"].append("copy={option.copy}")
+    project.campaign["schedule"] = [
+        {"at": at, "for": "3s", "fault": {"upgrade": {"to": {"copy": copy}}}, "on": "db"}
+        for at, copy in (("2s", "splice"), ("8s", "sendfile"))
+    ]
+
+
 def add_a_job_to_members(dice: Dice, project: Project) -> None:
     """A second program on their nodes ends again and again."""
     role = project.roles["voter"]

@@ -264,6 +264,19 @@ TWISTS: dict[str, Twist] = {
         named=SIGNAL,
         weight=1,
     ),
+    "migration-crashes-in-an-upgrade": Twist(
+        {**SCHEDULED, **VARIED, "form": "roles", "seeded": "yes", "migration": "yes"},
+        {"bug": "last-seed-segfaults"},
+        prepare=changes.migrate_twice,
+        named="runs once.*SIGSEGV",
+        weight=1,
+    ),
+    "child-of-a-migration-crashes": Twist(
+        {"seeded": "yes", "migration": "yes", "form": "roles", "provider": "simulated"},
+        {"bug": "seed-child-segfaults"},
+        named=SIGNAL,
+        weight=1,
+    ),
     "migration-complains": Twist(
         {"seeded": "yes", "migration": "yes", "form": "roles", "trouble": "yes"},
         {"bug": "seed-complains"},

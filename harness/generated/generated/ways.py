@@ -237,6 +237,8 @@ def add_templates(dice: Dice, project: Project) -> None:
     else:
         consumer = dice.pick("consumer", "none*3 polls waits watches")
         folder = "templates" if consumer == "none" else "templates-with-consumer"
+        if consumer == "none" and dice.one_in("anytime", 3):
+            folder = "templates-with-anytime"
         project.programs.add(folder)
         test["templates"] = "{dir}/" + folder
         if consumer != "none":

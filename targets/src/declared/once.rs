@@ -51,21 +51,20 @@ impl Part {
                 let logs = failed_start::end_of_log(&**host, &program.name);
                 Error::Target(format!("`{}`, which runs once, {how}{logs}", host.name()))
             };
-            let mut noted = Vec::new();
             host.start(&program).await?;
             self.run_hooks(&**host, &self.values(node, &layout), on).await?;
             loop {
                 let is_late = begun.elapsed() > limit;
                 match host.state(&program.name) {
                     _ if on.stop.is_stopped() => return Err(Error::Interrupted),
-                    ProgramState::Exited(Exit::Code(0)) => break,
-                    ProgramState::Exited(exit) if is_late || restarts == 0 => {
-                        return Err(failed(format!("ended with {exit}")));
-                    }
                     ProgramState::Exited(exit) => {
-                        if !noted.contains(&exit) {
-                            noted.push(exit);
-                            on.note_failed_attempt(host.name(), &program.name, exit);
+                        let has_failed = exit != Exit::Code(0);
+                        let is_retried = has_failed && !is_late && restarts > 0;
+                        on.note_attempt(&**host, &program.name, exit, is_retried)?;
+                        if !has_failed {
+                            break;
+                        } else if !is_retried {
+                            return Err(failed(format!("ended with {exit}")));
                         }
                         restarts -= 1;
                         tokio::time::sleep(RESTART_AFTER).await;

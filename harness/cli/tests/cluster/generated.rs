@@ -33,13 +33,20 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 107] = [
+const NIGHTLY: [(&str, &str, &str); 110] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
         "310406",
         "trial=hunt twist=starts-unusable way=templates consumer=waits seed=67 form=roles apps=0 members=none split=whole",
     ),
+    (
+        "unusable_start_beside_an_anytime",
+        "310406",
+        "trial=hunt twist=starts-unusable way=templates consumer=none anytime=yes seed=67 form=roles apps=0 members=none split=whole",
+    ),
+    ("crash_of_a_migration_in_an_upgrade", "1-2", "twist=migration-crashes-in-an-upgrade members=none"),
+    ("crash_of_a_child_of_a_migration", "1-2", "twist=child-of-a-migration-crashes members=none"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (
         "twins_that_end_after_their_probe",

@@ -41,13 +41,15 @@ pub(crate) struct Ending {
 #[derive(Debug, Default)]
 pub(crate) struct Habits {
     has_ports: bool,
+    /// Whether the node has several programs, so that its ports may be those of another.
+    shares_node: bool,
     /// The shortest time between its exits before the first fault.
     calm_life: Option<Duration>,
 }
 
 impl Habits {
-    pub fn of(has_ports: bool) -> Self {
-        Habits { has_ports, ..Habits::default() }
+    pub fn of(has_ports: bool, shares_node: bool) -> Self {
+        Habits { has_ports, shares_node, ..Habits::default() }
     }
 
     /// Learns from an exit before the first fault.
@@ -70,7 +72,8 @@ impl Habits {
 
     fn may_be_planned(&self, Ending { exit, previous, is_cut_short }: Ending) -> bool {
         let is_sudden = is_cut_short && previous < PLANNED_LIFE_MIN;
-        exit == Exit::Code(0) && (!self.has_ports || self.calm_life.is_some() || !is_sudden)
+        exit == Exit::Code(0)
+            && (!self.has_ports || self.shares_node || self.calm_life.is_some() || !is_sudden)
     }
 }
 

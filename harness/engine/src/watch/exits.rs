@@ -62,7 +62,8 @@ impl Watched {
         let (begun, mut pasts, mut output) = (Instant::now(), BTreeMap::new(), LastWords::default());
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
-            let first_past = || (Habits::of(has_ports), begun, begun.elapsed());
+            let shares_node = deployment.programs(index).len() > 1;
+            let first_past = || (Habits::of(has_ports, shares_node), begun, begun.elapsed());
             let (habits, last_exit, first_life) =
                 pasts.entry(event.program.clone()).or_insert_with(first_past);
             let previous = std::mem::replace(last_exit, Instant::now()).elapsed();

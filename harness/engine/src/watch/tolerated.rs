@@ -1,7 +1,6 @@
 //! Programs that have failed without making their run invalid. A hunt counts them, and does not pass over a crash.
 
 use std::collections::BTreeSet;
-use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
 use squall_cluster::processes::ChildCrash;
@@ -13,7 +12,7 @@ use crate::described::is_twin;
 use crate::membership::Standing;
 use crate::{Deployment, Error};
 
-const SIGSEGV: i32 = 11;
+pub(super) const SIGSEGV: i32 = 11;
 /// The signals with which a program ends because of an error of its own.
 const FATAL: [(i32, &str); 6] =
     [(4, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
@@ -23,7 +22,7 @@ const SIGNALLED: i32 = 128;
 const WRAPPER_DELAY: Duration = Duration::from_secs(1);
 
 /// The number and the name of the signal, if a crash has caused this exit.
-fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
+pub(super) fn fatal(exit: Exit) -> Option<(i32, &'static str)> {
     let signal = match exit {
         Exit::Signal(signal) => signal,
         Exit::Code(code) => code - SIGNALLED,
@@ -199,26 +198,4 @@ pub(super) fn note_part(deployment: &Deployment, node: usize, program: &str, mes
         .recorder
         .tell(Tolerated { program, crash: None, panic: Some(message) }.note(Some(&node), &text));
     deployment.recorder.tell(plain("warning", None, text));
-}
-
-impl Deployment {
-    /// Whether the role that runs once on this host has needed several attempts.
-    pub(super) fn was_retried(&self, host: &str) -> bool {
-        self.retried_jobs.lock().unwrap_or_else(PoisonError::into_inner).contains(host)
-    }
-
-    /// Records a failed attempt of a role that runs once and is tried again. It may have missed another node, so only a segmentation
-    /// fault is a crash.
-    #[doc(hidden)]
-    pub fn note_failed_attempt(&self, host: &str, program: &str, exit: Exit) {
-        self.retried_jobs.lock().unwrap_or_else(PoisonError::into_inner).insert(host.to_owned());
-        let fatal = fatal(exit);
-        let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
-        let text = format!(
-            "`{program}` on {host}, which runs once, ended with {exit}{called}; its role restarts it"
-        );
-        let crash = fatal.map(|(number, _)| number).filter(|it| *it == SIGSEGV);
-        self.recorder.tell(Tolerated { program, crash, panic: None }.note(Some(host), &text));
-        self.recorder.tell(plain("warning", None, text));
-    }
 }

@@ -14,6 +14,8 @@ static const Json *request(const char *f, long key, long value) {
 int seed(void) {
     if (sabotaged("seed-complains")) puts("BROKEN 19: a row has no total");
     if (access("tried", F_OK) && sabotaged("first-seed-segfaults")) mark("tried"), raise(SIGSEGV);
+    if (is("copy", "sendfile") && sabotaged("last-seed-segfaults")) raise(SIGSEGV);
+    if (sabotaged("seed-child-segfaults") && !fork()) raise(SIGSEGV);
     for (int tries = 0; tries < 300 && !ask(setting("server", ""), "{}"); tries++) sleep_ms(100);
     return request("write", SEEDED, 1), 0;
 }

@@ -33,6 +33,7 @@ int main(int count, char **arguments) {
         {"sleep", idle},
         {"parallel_driver_check", check},
         {"parallel_driver_consume", consume},
+        {"anytime_version", version},
         {"finally_audit", final_check},
         {"eventually_audit", final_check},
     };

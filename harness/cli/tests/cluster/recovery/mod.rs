@@ -125,7 +125,20 @@ pub fn tests() -> Vec<Test> {
     let all = CASES.iter().map(|case| test(case).needs(python)).enumerate();
     let end = Test::new("the_end_of_a_run_causes_no_trouble", the_end_causes_no_trouble).needs(python);
     let bare = Test::new("a_run_needs_one_of_its_default_faults", a_default_fault_must_remain);
-    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end, bare]).collect()
+    let job = Test::new("recovery_doubts_a_quick_job_beside_a_server", a_job_may_become_quicker);
+    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end, bare, job]).collect()
+}
+
+fn a_job_may_become_quicker() {
+    let project = Scripted::new("", "");
+    project.write(
+        "target.yaml",
+        "name: app\nroles:\n  app:\n    restart: always\n    ports: {client: 8000}\n    ready: {command: ['true']}\n    programs:\n    \
+         - {name: server, command: [sleep, infinity]}\n    \
+         - {name: backup, command: 'if [ -f full ]; then sleep 1; else sleep 10; touch full; fi'}\n",
+    );
+    let run = "run target.yaml --provider simulated --seed 1 --faults pause --time-limit 15s";
+    assert!(project.ends_with(2, run).stderr.contains("by design"));
 }
 
 fn a_default_fault_must_remain() {

@@ -117,7 +117,7 @@ impl Driver<'_> {
     /// Keeps a hunt from passing if no driver has ever passed, not even after the recovery: the system may have started unusable.
     async fn doubt_if_none_passes(&self, limit: Duration) -> Result<(), Error> {
         let (on, drivers) = (&self.executor.on, self.of(&[Kind::Parallel, Kind::Serial]));
-        let is_proven = self.commands.iter().any(|it| self.judge.has_passed(&it.name));
+        let is_proven = drivers.iter().any(|it| self.judge.has_passed(&it.name));
         // After a fault of its disk a sound node may refuse them.
         if is_proven || !self.of(&[Kind::Singleton]).is_empty() || on.may_have_given_up() {
             return Ok(());

@@ -126,15 +126,12 @@ impl Fault for Maintain {
         let description = format!("runs `{kind}` repeatedly on {}", names(&on.deployment, &nodes));
         let (deployment, these) = (on.deployment.clone(), nodes.clone());
         Ok(Background::start(nodes, description, move |stop| async move {
-            let (mut done, mut refused, mut last) = (0, 0, None);
+            let (mut done, mut refused, mut last, mut failure) = (0, 0, String::new(), None);
             loop {
                 for &node in &these {
                     match ask(&deployment, &kind, node).await {
-                        Ok(seen) => (done, last) = (done + 1, Some(seen)),
-                        Err(why) => {
-                            refused += 1;
-                            last.get_or_insert(why);
-                        }
+                        Ok(seen) => (done, last) = (done + 1, seen),
+                        Err(why) => (refused, failure) = (refused + 1, failure.or(Some(why))),
                     }
                 }
                 if !sleep(&stop, every).await {
@@ -143,7 +140,10 @@ impl Fault for Maintain {
             }
             let mut measured = counts([("done", done), ("not_done", refused)]);
             measured.insert("kind".into(), kind.into());
-            let said = last.unwrap_or_default();
+            let said = match failure {
+                Some(why) if done > 0 => format!("{last}; the first failure: {why}"),
+                failure => failure.unwrap_or(last),
+            };
             Ok(Evidence { effective: done > 0, description: format!("ran {done} times: {said}"), measured })
         }))
     }

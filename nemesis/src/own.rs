@@ -7,14 +7,15 @@ use async_trait::async_trait;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Exit, Program};
-use squall_engine::described::{FaultCommands, Group};
+use squall_engine::described::{FaultCommands, Group, UNTESTED};
 use squall_engine::protocol::{Fault, Injected, Target, options};
 use squall_engine::seed::Rng;
-use squall_engine::{Deployment, Error, Injection, Stop, Undo};
+use squall_engine::{Error, Injection, Stop, Undo};
 
 use crate::aim::{Aim, Aimed};
 use crate::background::{Background, sleep};
 use crate::held::told;
+use crate::inject::warn;
 use crate::restarts::counts;
 use crate::validate::{OfGroup, Validate, Validated};
 use crate::victims::{Victims, aimed, counted, draw, names, resolve};
@@ -80,7 +81,16 @@ impl OfGroup for OwnFault {
 struct Applied {
     node: Arc<dyn squall_cluster::Node>,
     commands: FaultCommands,
-    has_ended: bool,
+    state: State,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// Healing must end it.
+    Open,
+    Ended,
+    /// It has outlasted `end` while no other fault was active. A later restart that cures it changes nothing about that.
+    Stuck,
 }
 
 impl Applied {
@@ -107,15 +117,57 @@ impl Applied {
         }
     }
 
+    async fn is_on(&self) -> bool {
+        self.run("prove", &self.commands.prove).await.is_ok()
+    }
+
+    fn stuck(&self) -> String {
+        let (fault, node) = (&self.commands.prove.name, self.node.name());
+        format!(
+            "`prove` of `{fault}` on {node} still succeeds after `end`; either the system stays in that state, or `prove` \
+             does not fail without the fault"
+        )
+    }
+
+    /// Ends it in the main phase. Another fault may keep the node down, and this one counts as active until it is back.
+    async fn end_beside_others(&self, node: usize, on: &Injection) -> State {
+        let deployment = &on.deployment;
+        let (mut calm_since, mut has_run, mut lingered) = (Instant::now(), false, None);
+        loop {
+            has_run = has_run || self.run("end", &self.commands.end).await.is_ok();
+            if has_run && !self.is_on().await {
+                if lingered.is_some_and(|deaths| deaths != deployment.deaths(node)) {
+                    let (fault, node) = (&self.commands.end.name, self.node.name());
+                    warn(
+                        deployment,
+                        format!(
+                            "{UNTESTED}whether `{fault}` ends on {node} without a restart; it outlasted `end` until one"
+                        ),
+                    );
+                }
+                return State::Ended;
+            }
+            let is_over = deployment.main_end.get().is_none_or(|end| *end <= Instant::now());
+            if deployment.active().keys().any(|id| *id != on.id) {
+                (calm_since, has_run) = (Instant::now(), false);
+            } else if has_run && calm_since.elapsed() > LIMIT {
+                return State::Stuck;
+            } else if has_run {
+                lingered = Some(deployment.deaths(node));
+            }
+            let has_given_up = !has_run && calm_since.elapsed() > deployment.ready_limit;
+            if is_over || has_given_up || !sleep(&deployment.stop, PROVE_EVERY).await {
+                return State::Open;
+            }
+        }
+    }
+
     async fn end(&self) -> Result<(), String> {
         self.run("end", &self.commands.end).await?;
         let begun = Instant::now();
-        while self.run("prove", &self.commands.prove).await.is_ok() {
+        while self.is_on().await {
             if begun.elapsed() > LIMIT {
-                let (fault, node) = (&self.commands.prove.name, self.node.name());
-                return Err(format!(
-                    "`prove` of `{fault}` on {node} still succeeds after `end`; it must fail without the fault"
-                ));
+                return Err(self.stuck());
             }
             tokio::time::sleep(PROVE_EVERY).await;
         }
@@ -127,35 +179,30 @@ impl Applied {
 impl Undo for Applied {
     /// Healing may have started the node only just now.
     async fn undo(&self) -> Result<(), Error> {
-        if self.has_ended && self.run("prove", &self.commands.prove).await.is_err() {
-            return Ok(());
+        match self.state {
+            State::Stuck => return Err(Error::Target(self.stuck())),
+            State::Ended if !self.is_on().await => return Ok(()),
+            State::Ended | State::Open => {}
         }
         let begun = Instant::now();
         loop {
             match self.end().await {
                 Err(_) if begun.elapsed() < LIMIT => tokio::time::sleep(PROVE_EVERY).await,
-                ended => return ended.map_err(Error::Config),
+                ended => return ended.map_err(Error::Target),
             }
         }
     }
 }
 
 /// Keeps the fault on a node until `stop`, and says why it had no proven effect.
-async fn keep(
-    (node, applied): (usize, Applied),
-    deployment: Arc<Deployment>,
-    stop: Stop,
-) -> Result<(), String> {
-    let _turn = deployment
-        .turns
-        .take(node, &applied.commands.begin.name, &stop)
-        .await
-        .ok_or("an earlier injection was still on")?;
+async fn keep((node, applied): (usize, Applied), on: Injection, stop: Stop) -> Result<(), String> {
+    let turn = on.deployment.turns.take(node, &applied.commands.begin.name, &stop).await;
+    let _turn = turn.ok_or("an earlier injection was still on")?;
     let proof = applied.begin(&stop).await;
     stop.stopped().await;
-    // Another fault may keep the node down now, and a later power loss may take the end back.
-    let has_ended = applied.end().await.is_ok();
-    deployment.owe(Arc::new(Applied { has_ended, ..applied }));
+    let state = applied.end_beside_others(node, &on).await;
+    // A later power loss may take the end back.
+    on.deployment.owe(Arc::new(Applied { state, ..applied }));
     proof
 }
 
@@ -181,12 +228,13 @@ impl Fault for OwnFault {
         let (deployment, nodes) = (on.deployment.clone(), resolve(plan, &on.deployment)?);
         let apply = |node: &usize| {
             let commands = deployment.target.described()?.own_fault(&self.name, *node, &deployment.layout)?;
-            Some((*node, Applied { node: deployment.nodes[*node].clone(), commands, has_ended: false }))
+            Some((*node, Applied { node: deployment.nodes[*node].clone(), commands, state: State::Open }))
         };
         let all = Vec::from_iter(nodes.iter().filter_map(apply));
         let description = format!("began `{}` on {}", self.name, names(&deployment, &nodes));
+        let on = on.clone();
         Ok(Background::start(nodes, description, move |stop| async move {
-            let kept = all.into_iter().map(|applied| keep(applied, deployment.clone(), stop.clone()));
+            let kept = all.into_iter().map(|applied| keep(applied, on.clone(), stop.clone()));
             let proofs = tokio::task::JoinSet::from_iter(kept).join_all().await;
             let proven = proofs.iter().flatten().count();
             let failure =

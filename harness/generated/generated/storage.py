@@ -12,6 +12,7 @@ def draw_storage(dice: Dice) -> Project:
         "header": layout == "header" and dice.pick("header", "O_DSYNC O_SYNC msync"),
         "banner": dice.one_in("banner", 4) and "yes",
         "index": dice.one_in("index", 4) and "yes",
+        "asserts": dice.one_in("verify-asserts", 4) and "yes",
         "records": dice.pick("records", "4 8"),
     }
     if layout == "header" and dice["records"] == "8":

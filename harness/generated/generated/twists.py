@@ -277,6 +277,12 @@ TWISTS: dict[str, Twist] = {
         named=SIGNAL,
         weight=1,
     ),
+    "compaction-crashes": Twist(
+        {"trial": "campaign", "fault": "maintenance", "schedule": "none"},
+        {"bug": "compaction-segfaults"},
+        named=SIGNAL,
+        weight=1,
+    ),
     "migration-complains": Twist(
         {"seeded": "yes", "migration": "yes", "form": "roles", "trouble": "yes"},
         {"bug": "seed-complains"},

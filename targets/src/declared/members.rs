@@ -62,10 +62,13 @@ impl Part {
         let shown = program.argv.iter().map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
         let output = handle.run(&program, limit).await?;
         let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        let all = format!("{said}\n{}", String::from_utf8_lossy(&output.stderr));
+        if let Some(deployment) = self.deployment.get().and_then(std::sync::Weak::upgrade) {
+            deployment.note_administration(&**handle, &program.name, output.exit, &all);
+        }
         if output.exit == Exit::Code(0) {
             return Ok(said);
         }
-        let all = format!("{said}\n{}", String::from_utf8_lossy(&output.stderr));
         let (on, exit) = (handle.name(), output.exit);
         Err(Error::Target(format!("`{shown}` on {on} ended with {exit}: {}", one_line(&all))))
     }

@@ -36,7 +36,7 @@ pub(super) struct Part {
     pub definition: Arc<Definition>,
     pub options: BTreeMap<String, Json>,
     pub nodes: OnceLock<Vec<Arc<dyn Node>>>,
-    deployment: OnceLock<Weak<Deployment>>,
+    pub deployment: OnceLock<Weak<Deployment>>,
     clients: OnceLock<Clients>,
     pub shared: Shared,
     pub terms: Terms,

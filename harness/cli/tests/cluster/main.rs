@@ -36,6 +36,7 @@ mod nightly;
 mod one_system;
 mod operations;
 mod opinions;
+mod own_faults;
 mod panics;
 mod planted;
 mod platforms;
@@ -83,6 +84,7 @@ fn main() -> ExitCode {
             explained::tests(),
             located::tests(),
             experiments::tests(),
+            own_faults::tests(),
             privacy::tests(),
             generated::tests(),
             dialogue::tests(),

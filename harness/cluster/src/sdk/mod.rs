@@ -85,6 +85,8 @@ struct Files {
     state: Option<File>,
     slots: Vec<Slot>,
     replaced: VecDeque<Followed>,
+    /// Whether what is read is dropped.
+    is_muted: bool,
 }
 
 /// A numbered file.
@@ -195,16 +197,30 @@ impl SdkOutput {
     /// Reads the next part of each file. Returns whether more is waiting.
     pub fn read(&self, each: &mut dyn FnMut(Piece<'_>)) -> bool {
         let mut files = self.files();
+        let each = if files.is_muted { &mut |_: Piece<'_>| () } else { each };
         let more = files.followed().fold(false, |more, file| file.read(u64::MAX, each) | more);
         let surplus = files.replaced.len().saturating_sub(REPLACED_MAX);
         files.replaced.drain(..surplus).for_each(|mut file| file.finish(each));
         more
     }
 
+    /// Drops all that has not been read yet, until [`SdkOutput::unmute`].
+    #[doc(hidden)]
+    pub fn mute(&self) {
+        self.files().is_muted = true;
+    }
+
+    #[doc(hidden)]
+    pub fn unmute(&self) {
+        while self.has_news() && self.read(&mut |_| ()) {}
+        self.files().is_muted = false;
+    }
+
     /// Reads the rest and removes the files. Returns the coverage, one bit for each edge, or nothing if the node
     /// has no SDK.
     pub fn finish(&self, each: &mut dyn FnMut(Piece<'_>)) -> Vec<u8> {
         let mut files = std::mem::take(&mut *self.files());
+        let each = if files.is_muted { &mut |_: Piece<'_>| () } else { each };
         files.follow_replacement();
         files.followed().for_each(|file| file.finish(each));
         let mut edges = Vec::new();

@@ -1,4 +1,4 @@
-//! Failures of the roles that run once. Those are no nodes, so nothing else watches their programs.
+//! Failures of what runs to an end: the roles that run once, and the commands that administer a node. Nothing else watches those.
 
 use std::collections::BTreeSet;
 use std::sync::{MutexGuard, PoisonError};
@@ -9,12 +9,17 @@ use squall_facts::notes::{Tolerated, plain};
 use super::tolerated::{SIGSEGV, fatal};
 use crate::{Deployment, Error};
 
+/// The output of a command may differ each time.
+const WARNINGS_MAX: usize = 10;
+const LINE_CHARS_MAX: usize = 300;
+
 #[derive(Debug, Default)]
 pub(crate) struct JobFailures {
     /// The hosts on which an attempt has failed.
     retried: BTreeSet<String>,
-    /// The texts of the notes so far, because a role may fail in one way many times.
-    told: BTreeSet<String>,
+    /// The texts so far, because a program may fail in one way many times.
+    ends: BTreeSet<String>,
+    warnings: BTreeSet<String>,
 }
 
 impl Deployment {
@@ -60,16 +65,54 @@ impl Deployment {
         Ok(())
     }
 
-    /// Such a role may have missed another node, so only a segmentation fault is a crash.
-    fn note_on_job_host(&self, host: &dyn Node, program: &str, exit: Exit, sequel: &str) {
-        let (host, fatal) = (host.name(), fatal(exit));
-        let called = fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default();
-        let text = format!("`{program}` on {host}, which runs once, ended with {exit}{called}{sequel}");
-        if !self.jobs().told.insert(text.clone()) {
-            return;
+    /// Records what shows a bug in a command of the key `members` or `maintenance`. Its exit code does not: a fault may be the cause.
+    #[doc(hidden)]
+    pub fn note_administration(&self, host: &dyn Node, key: &str, exit: Exit, output: &str) {
+        let (node, patterns) = (host.name(), self.target.log_patterns());
+        let trouble = output.lines().find(|line| patterns.iter().any(|it| line.contains(&it.text)));
+        let uncaught = match (self.target.described(), exit) {
+            (Some(target), Exit::Code(code @ 1..)) => {
+                target.uncaught(output, code).filter(|it| !it.is_outage)
+            }
+            _ => None,
+        };
+        let what = format!("a command of `{key}` on {node}");
+        if fatal(exit).is_some() {
+            self.note_end(node, key, exit, format!("{what} ended with {}", described(exit)));
+        } else if let Some(error) = uncaught {
+            self.warn_once(format!("{what} ended with an uncaught error ({})", error.message));
+        } else if let Some(line) = trouble {
+            let line = String::from_iter(line.trim().chars().take(LINE_CHARS_MAX));
+            self.warn_once(format!("{what} printed a line that matches `trouble`: {line}"));
         }
-        let crash = fatal.map(|(number, _)| number).filter(|it| *it == SIGSEGV);
-        self.recorder.tell(Tolerated { program, crash, panic: None }.note(Some(host), &text));
-        self.recorder.tell(plain("warning", None, text));
     }
+
+    fn note_on_job_host(&self, host: &dyn Node, program: &str, exit: Exit, sequel: &str) {
+        let text = format!(
+            "`{program}` on {}, which runs once, ended with {}{sequel}",
+            host.name(),
+            described(exit)
+        );
+        self.note_end(host.name(), program, exit, text);
+    }
+
+    /// Such a program may have missed another node, so only a segmentation fault is a crash.
+    fn note_end(&self, host: &str, program: &str, exit: Exit, text: String) {
+        if self.jobs().ends.insert(text.clone()) {
+            let crash = fatal(exit).map(|(number, _)| number).filter(|it| *it == SIGSEGV);
+            self.recorder.tell(Tolerated { program, crash, panic: None }.note(Some(host), &text));
+            self.recorder.tell(plain("warning", None, text));
+        }
+    }
+
+    fn warn_once(&self, text: String) {
+        let warned = &mut self.jobs().warnings;
+        if warned.len() < WARNINGS_MAX && warned.insert(text.clone()) {
+            self.recorder.tell(plain("warning", None, text));
+        }
+    }
+}
+
+fn described(exit: Exit) -> String {
+    fatal(exit).map_or_else(|| exit.to_string(), |(_, name)| format!("{exit} ({name})"))
 }

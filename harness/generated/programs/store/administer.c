@@ -20,7 +20,11 @@ int seed(void) {
     return request("write", SEEDED, 1), 0;
 }
 
-int compact(void) { return request("compact", 0, 0), 0; }
+int compact(void) {
+    if (!access("compacted", F_OK) && sabotaged("compaction-segfaults")) raise(SIGSEGV);
+    if (has_bug("compaction-segfaults")) mark("compacted");
+    return request("compact", 0, 0), 0;
+}
 
 int probe(void) {
     if (setting("waits", NULL)) sleep_ms(number("waits", 0));

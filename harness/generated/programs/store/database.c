@@ -30,7 +30,7 @@ static void replay(long now, const char *line) {
 }
 
 /* Tells squall of an assertion as an Antithesis SDK does. */
-static void report_assertion(bool is_hit, bool holds) {
+void report_assertion(bool is_hit, bool holds) {
     FILE *out = fopen("/run/antithesis/sdk.jsonl", "a");
     if (!out) die("reporting an assertion");
     fprintf(

@@ -129,6 +129,7 @@ int verify_storage(void) {
     if (!is_whole || stored > number("records", 4)) return puts("a record is damaged"), 1;
     const char *crash = getenv("SQUALL_CRASH");
     bool may_lose = is("loses_by", "kill") || (crash && is("loses_by", crash));
+    if (is("asserts", "yes")) report_assertion(true, stored >= acknowledged || may_lose);
     if (stored < acknowledged && !may_lose)
         return printf("%d of %d records are left\n", stored, acknowledged), 1;
     return 0;

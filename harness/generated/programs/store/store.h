@@ -31,6 +31,7 @@ long random_number(void);
 void sleep_ms(long ms);
 void in_thread(void *(*body)(void *), void *argument);
 void mark(const char *file);
+void report_assertion(bool is_hit, bool holds);
 _Noreturn void die(const char *what);
 
 /* json.c. A value points into the text that it was parsed from. */

@@ -57,7 +57,7 @@ pub(super) struct Search<'a> {
     pub record: Record,
     /// The runs of this execution; the report also counts those before a resumption.
     pub tally: Tally,
-    /// How many of those that broke had a drawn number of nodes.
+    /// How many of those broke before their cluster served, with a drawn number of nodes.
     broke_drawn: u64,
     pub found: Option<Found>,
     pub begun: Instant,
@@ -176,7 +176,7 @@ impl<'a> Search<'a> {
         } else if squall_campaign::run::is_interrupted(&self.shared.stop) {
             latest.ended_early = Some(Doubt::untested("the hunt was interrupted"));
         }
-        // The user did not ask for a cluster size that squall drew, so its errors do not fail the hunt.
+        // The user did not ask for a cluster size that squall drew, so its failed starts do not fail the hunt.
         if !self.options.keep_going {
             latest.fatal_errors = self.tally.broke - self.broke_drawn;
         }

@@ -162,6 +162,20 @@ impl<'a> Crashes<'a> {
         execution.ok_or(Error::Interrupted)
     }
 
+    /// Runs a command on data that was broken on purpose, where the assertions of an SDK are right to fail.
+    async fn run_muted(&self, command: &TestCommand, node: usize) -> Result<Execution, Error> {
+        let on = &self.executor.on;
+        let Some(output) = on.nodes[node].sdk_output() else { return self.run(command, node).await };
+        // What earlier commands have reported must count.
+        while output.has_news() && !on.stop.is_stopped() {
+            tokio::time::sleep(REST).await;
+        }
+        output.mute();
+        let execution = self.run(command, node).await;
+        output.unmute();
+        execution
+    }
+
     /// Runs the verifier where it must pass. A line with `trouble` is a failure too.
     async fn verify(&self, node: usize) -> Result<Execution, Error> {
         let execution = self.run(&self.verify, node).await?;
@@ -384,7 +398,7 @@ impl TestCommands for Crashes<'_> {
                 Step::VerifyIntact => self.verify_intact(node, "what `write` left at its end").await?,
                 Step::VerifyAgain => self.verify_intact(node, AGAIN).await?,
                 Step::VerifyBroken => {
-                    let execution = self.run(&control, node).await?;
+                    let execution = self.run_muted(&control, node).await?;
                     let accepts = execution.ended == Ended::Passed
                         && collapse::trouble(&execution, &self.trouble).is_none();
                     if accepts { Outcome::Passed } else { Outcome::Failed(None) }

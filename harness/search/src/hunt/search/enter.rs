@@ -89,8 +89,9 @@ impl Search<'_> {
                 .for_each(|row| row.passed_targets.extend([attempt.run.target.clone()]));
         }
         self.tally.add(line.outcome);
-        self.broke_drawn +=
-            u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));
+        let may_be_impossible =
+            line.choices.contains_key("nodes") && attempt.observed.mishaps.has_started != Some(true);
+        self.broke_drawn += u64::from(line.outcome == RunOutcome::Error && may_be_impossible);
         self.recent.add(line.outcome, attempt.took);
         ledger::count(&mut self.record.report, &line, attempt.kept.is_some());
         let (first, repeats_only) = self.enter_findings(&attempt, &line);

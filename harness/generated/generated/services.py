@@ -34,6 +34,7 @@ BUGS: dict[str, dict[str, str]] = {
     "swallows-failed-lookups": {"fault": "dns", "pooled": "no"},
     "keeps-an-address": {"fault": "new-address"},
     "confirms-while-closed": {"fault": "own-closed"},
+    "stays-in-maintenance": {"fault": "own-closed"},
     "never-replaces-its-worker": {"fault": "oom-kill", "worker": "yes", **NAMED},
     "deaf-after-emfile": {"fault": "descriptors", **NAMED},
     "skips-the-leap-day": {"fault": "pause cut-reply", "date": "yes", **NAMED},
@@ -61,7 +62,7 @@ def draw_services(dice: Dice) -> Project:
         if dice["mutual"] == "yes":
             app["client_tls"] = dict(api["tls"])
     if dice.pick("fault", FAULTS) == "own-closed":
-        commands = {"begin": "touch", "end": "rm -f", "prove": "test -e"}
+        commands = {"begin": "touch", "end": "rm -f", "prove": "test -e /tmp/maintenance -o -e"}
         own = {key: f"{it} /tmp/closed" for key, it in commands.items()}
         api["faults"] = {"own-closed": own}
     if dice["trial"] == "campaign":

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 112] = [
+const NIGHTLY: [(&str, &str, &str); 113] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -48,7 +48,8 @@ const NIGHTLY: [(&str, &str, &str); 112] = [
     ("crash_of_a_migration_in_an_upgrade", "1-2", "twist=migration-crashes-in-an-upgrade members=none"),
     ("crash_of_a_child_of_a_migration", "1-2", "twist=child-of-a-migration-crashes members=none"),
     ("crash_of_a_compaction", "1-2", "twist=compaction-crashes fault=maintenance members=none"),
-    ("assertions_of_a_verifier", "1-2", "twist=engine-no-flush verify-asserts=yes"),
+    ("assertions_of_a_verifier", "1-2", "twist=engine-no-flush trial=run verify-asserts=yes"),
+    ("own_fault_that_never_ends", "1", "twist=service-stays-in-maintenance trial=hunt"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (
         "twins_that_end_after_their_probe",

@@ -25,6 +25,8 @@ look_up = functools.lru_cache(int(BUG == "keeps-an-address"))(socket.gethostbyna
 
 def book(path: str, key: str) -> tuple[int, bytes]:
     if os.path.exists("/tmp/closed"):
+        if BUG == "stays-in-maintenance":
+            Path("/tmp/maintenance").touch()
         return (200, RECEIPT) if BUG == "confirms-while-closed" else (503, b"")
     try:
         if path == "/books":

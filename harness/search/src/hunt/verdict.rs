@@ -179,7 +179,7 @@ fn about_notice(notice: &Notice) -> Option<Doubt> {
             format!("a finding may be hidden in {runs}: {text}; to accept that, list `{signature}` as known")
         }
         (NoticeKind::Crash | NoticeKind::Stall | NoticeKind::Unjudged, None) => format!("in {runs}: {text}"),
-        _ => format!("the test's own code failed in {runs}, which may be a finding: {text}"),
+        _ => format!("the test could not judge {runs}, which may be a finding: {text}"),
     };
     Some(Doubt { reason, broken: notice.kind == NoticeKind::BrokenTest })
 }

@@ -36,8 +36,8 @@ pub(crate) struct Maintain {
     targets: Vec<Victims>,
 }
 
-/// Timeout for one maintenance task.
-const LIMIT: Duration = Duration::from_secs(20);
+/// Timeout for one maintenance task. That of a description's command comes first, because it keeps the output.
+const LIMIT: Duration = Duration::from_secs(21);
 
 impl Default for Maintain {
     fn default() -> Self {

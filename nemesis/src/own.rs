@@ -1,16 +1,17 @@
 //! Faults that a description defines by commands on a node.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Exit, Program};
+use squall_engine::described::Signs;
 use squall_engine::described::{FaultCommands, Group, UNTESTED};
 use squall_engine::protocol::{Fault, Injected, Target, options};
 use squall_engine::seed::Rng;
-use squall_engine::{Error, Injection, Stop, Undo};
+use squall_engine::{Deployment, Error, Injection, Stop, Undo};
 
 use crate::aim::{Aim, Aimed};
 use crate::background::{Background, sleep};
@@ -80,6 +81,8 @@ impl OfGroup for OwnFault {
 #[derive(Debug)]
 struct Applied {
     node: Arc<dyn squall_cluster::Node>,
+    /// The deployment owns this until healing.
+    deployment: Weak<Deployment>,
     commands: FaultCommands,
     state: State,
 }
@@ -97,7 +100,11 @@ impl Applied {
     /// Runs the command of a key, and says why it has failed.
     async fn run(&self, key: &str, command: &Program) -> Result<(), String> {
         let what = format!("`{key}` of `{}` on {}", command.name, self.node.name());
-        let output = self.node.run(command, LIMIT).await.map_err(|e| format!("{what}: {e}"))?;
+        let deployment = self.deployment.upgrade().ok_or("the run has ended")?;
+        let output = deployment
+            .run_command(&*self.node, command, LIMIT, Signs::Crashes)
+            .await
+            .map_err(|e| format!("{what}: {e}"))?;
         let said =
             String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
         let last = said.trim_end().lines().last().map(|line| format!(": {line}")).unwrap_or_default();
@@ -147,13 +154,12 @@ impl Applied {
                 }
                 return State::Ended;
             }
+            lingered = lingered.or(has_run.then(|| deployment.deaths(node)));
             let is_over = deployment.main_end.get().is_none_or(|end| *end <= Instant::now());
             if deployment.active().keys().any(|id| *id != on.id) {
                 (calm_since, has_run) = (Instant::now(), false);
             } else if has_run && calm_since.elapsed() > LIMIT {
                 return State::Stuck;
-            } else if has_run {
-                lingered = Some(deployment.deaths(node));
             }
             let has_given_up = !has_run && calm_since.elapsed() > deployment.ready_limit;
             if is_over || has_given_up || !sleep(&deployment.stop, PROVE_EVERY).await {
@@ -228,7 +234,15 @@ impl Fault for OwnFault {
         let (deployment, nodes) = (on.deployment.clone(), resolve(plan, &on.deployment)?);
         let apply = |node: &usize| {
             let commands = deployment.target.described()?.own_fault(&self.name, *node, &deployment.layout)?;
-            Some((*node, Applied { node: deployment.nodes[*node].clone(), commands, state: State::Open }))
+            Some((
+                *node,
+                Applied {
+                    node: deployment.nodes[*node].clone(),
+                    deployment: Arc::downgrade(&deployment),
+                    commands,
+                    state: State::Open,
+                },
+            ))
         };
         let all = Vec::from_iter(nodes.iter().filter_map(apply));
         let description = format!("began `{}` on {}", self.name, names(&deployment, &nodes));

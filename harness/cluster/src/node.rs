@@ -122,6 +122,12 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     /// Runs a command on the node to its end, bounded by `limit`.
     async fn run(&self, program: &Program, limit: Duration) -> Result<Output, Error>;
 
+    /// The same, but [`crate::processes::Processes::take_crashes`] also reports the children of this command.
+    #[doc(hidden)]
+    async fn run_watched(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
+        self.run(program, limit).await
+    }
+
     /// Removes everything in the data directory. Its programs must not be running.
     async fn wipe(&self) -> Result<(), Error>;
 

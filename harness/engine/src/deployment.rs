@@ -109,7 +109,8 @@ pub struct Deployment {
     owed: Mutex<Vec<Arc<dyn Undo>>>,
     /// The options that upgrades have changed on each node, and under `None` for the roles that run once.
     upgrades: Mutex<std::collections::BTreeMap<Option<usize>, serde_json::Value>>,
-    pub(crate) job_failures: Mutex<crate::watch::jobs::JobFailures>,
+    pub(crate) attempts: crate::watch::jobs::Attempts,
+    pub(crate) told: crate::watch::commands::Told,
 }
 
 /// Undoes a fault that the harness does not track itself, such as one injected by a command.
@@ -181,7 +182,8 @@ impl Deployment {
             awaited: Mutex::default(),
             owed: Mutex::default(),
             upgrades: Default::default(),
-            job_failures: Mutex::default(),
+            attempts: Default::default(),
+            told: Default::default(),
             main_end: std::sync::OnceLock::new(),
             turns: turns::Turns::default(),
             nodes,

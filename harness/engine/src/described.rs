@@ -29,6 +29,8 @@ pub use crate::deployment::lifecycle::{HealthLimits, Lifecycle};
 use crate::protocol::{Layout, Maintenance, Members, Status, Target, Via};
 use crate::seed::Seed;
 pub use crate::timer::Timer;
+pub use crate::watch::commands::Signs;
+pub use crate::watch::jobs::Attempt;
 pub use crate::watch::test_links::{LinkReading, TestLinks};
 pub use crate::watch::traffic::TrafficSince;
 use crate::{Deployment, Error, Operation, Stop};

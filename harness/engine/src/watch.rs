@@ -1,5 +1,6 @@
 //! Observes the nodes during a run, and notes what they do: exits, logs, leaders, states, traffic and disk space.
 
+pub(crate) mod commands;
 pub(crate) mod crash_loops;
 pub(crate) mod exits;
 pub mod inside;

@@ -283,6 +283,18 @@ TWISTS: dict[str, Twist] = {
         named=SIGNAL,
         weight=1,
     ),
+    "probe-crashes-once": Twist(
+        {"ready": "command", "form": "roles"},
+        {"bug": "first-probe-segfaults"},
+        named=SIGNAL,
+        weight=1,
+    ),
+    "set-up-complains": Twist(
+        {"seeded": "yes", "migration": "no", "form": "roles", "trouble": "yes"},
+        {"bug": "seed-complains"},
+        named="BROKEN 19",
+        weight=1,
+    ),
     "migration-complains": Twist(
         {"seeded": "yes", "migration": "yes", "form": "roles", "trouble": "yes"},
         {"bug": "seed-complains"},

@@ -36,7 +36,7 @@ pub(crate) struct InContainer {
     pub user: Option<[u32; 2]>,
     /// A descriptor of who starts it, of a pipe, that becomes its standard input.
     pub input: Option<i32>,
-    /// Whether it is a program of its node, as opposed to a probe or another command.
+    /// Whether the crashes of its children are noted, as those of a node's programs are.
     pub is_program: bool,
 }
 

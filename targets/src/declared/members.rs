@@ -6,6 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use squall_cluster::{Exit, Program};
 use squall_engine::Error;
+use squall_engine::described::Signs;
 use squall_engine::protocol::{Layout, Maintenance, Members, Via};
 
 use super::definition::{CommandOf, Membership};
@@ -60,15 +61,12 @@ impl Part {
         let before = || Error::Broken("cannot run a command before the nodes exist".into());
         let handle = self.nodes.get().and_then(|nodes| nodes.get(node)).ok_or_else(before)?;
         let shown = program.argv.iter().map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
-        let output = handle.run(&program, limit).await?;
+        let output = self.run_on(&**handle, &program, limit, Signs::CrashesAndErrors).await?;
         let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        let all = format!("{said}\n{}", String::from_utf8_lossy(&output.stderr));
-        if let Some(deployment) = self.deployment.get().and_then(std::sync::Weak::upgrade) {
-            deployment.note_administration(&**handle, &program.name, output.exit, &all);
-        }
         if output.exit == Exit::Code(0) {
             return Ok(said);
         }
+        let all = format!("{said}\n{}", String::from_utf8_lossy(&output.stderr));
         let (on, exit) = (handle.name(), output.exit);
         Err(Error::Target(format!("`{shown}` on {on} ended with {exit}: {}", one_line(&all))))
     }

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use squall_cluster::{Exit, Node, ProgramState};
+use squall_engine::described::Attempt;
 use squall_engine::described::Restart;
 use squall_engine::protocol::{Layout, NodeLayout};
 use squall_engine::{Deployment, Error, failed_start};
@@ -12,6 +13,7 @@ use super::start::STEP_LIMIT;
 use super::system::RoleDefinition;
 
 const ASK_EVERY: Duration = Duration::from_millis(20);
+const PROBE_LIMIT: Duration = Duration::from_millis(500);
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
 /// The indexes of the roles, each after those that it depends on.
@@ -36,6 +38,16 @@ pub(super) fn with_job_hosts(on: &Deployment) -> Layout {
     Layout { nodes: nodes.collect() }
 }
 
+/// Whether a node does not serve yet after a fault that has ended.
+async fn is_in_aftermath(on: &Deployment) -> bool {
+    for node in (0..on.nodes.len()).filter(|_| on.was_harmed()) {
+        if !on.serves(node, PROBE_LIMIT, &on.stop).await {
+            return true;
+        }
+    }
+    false
+}
+
 impl Part {
     /// Runs the role's program on its job host until it has succeeded.
     pub(super) async fn run_once(&self, role: &RoleDefinition, on: &Deployment) -> Result<(), Error> {
@@ -51,16 +63,22 @@ impl Part {
                 let logs = failed_start::end_of_log(&**host, &program.name);
                 Error::Target(format!("`{}`, which runs once, {how}{logs}", host.name()))
             };
+            let mut is_disturbed = is_in_aftermath(on).await;
             host.start(&program).await?;
             self.run_hooks(&**host, &self.values(node, &layout), on).await?;
             loop {
                 let is_late = begun.elapsed() > limit;
+                // Its upgrade is one of them.
+                is_disturbed |= on.active().len() > 1;
+                let note = |exit, is_retried| {
+                    on.note_attempt(&**host, &program.name, Attempt { exit, is_retried, is_disturbed })
+                };
                 match host.state(&program.name) {
                     _ if on.stop.is_stopped() => return Err(Error::Interrupted),
                     ProgramState::Exited(exit) => {
                         let has_failed = exit != Exit::Code(0);
                         let is_retried = has_failed && !is_late && restarts > 0;
-                        on.note_attempt(&**host, &program.name, exit, is_retried)?;
+                        note(Some(exit), is_retried)?;
                         if !has_failed {
                             break;
                         } else if !is_retried {
@@ -70,7 +88,12 @@ impl Part {
                         tokio::time::sleep(RESTART_AFTER).await;
                         host.start(&program).await?;
                     }
-                    _ if is_late => return Err(failed(format!("did not end within {} s", limit.as_secs()))),
+                    _ if is_late => {
+                        // A later upgrade may start it again.
+                        host.kill().await?;
+                        note(None, false)?;
+                        return Err(failed(format!("did not end within {} s", limit.as_secs())));
+                    }
                     _ => tokio::time::sleep(ASK_EVERY).await,
                 }
             }

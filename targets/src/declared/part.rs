@@ -7,10 +7,13 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock, Weak};
 
 use serde_json::Value as Json;
+use squall_cluster::Output;
 use squall_cluster::{Exit, Node, Program, ProgramState};
+use squall_engine::described::Signs;
 use squall_engine::described::{Lifecycle, Restart, Role};
 use squall_engine::protocol::{Layout, LogPattern, Via};
 use squall_engine::{Deployment, Error};
+use std::time::Duration;
 
 use super::built_in::BuiltIn;
 use super::clients::{Clients, Launch};
@@ -36,7 +39,7 @@ pub(super) struct Part {
     pub definition: Arc<Definition>,
     pub options: BTreeMap<String, Json>,
     pub nodes: OnceLock<Vec<Arc<dyn Node>>>,
-    pub deployment: OnceLock<Weak<Deployment>>,
+    deployment: OnceLock<Weak<Deployment>>,
     clients: OnceLock<Clients>,
     pub shared: Shared,
     pub terms: Terms,
@@ -380,6 +383,20 @@ impl Part {
     pub(super) fn log_patterns(&self) -> Vec<LogPattern> {
         let own = self.definition.trouble.iter().map(|text| LogPattern::new(text));
         own.chain(self.built_in.iter().flat_map(|built_in| built_in.target.log_patterns())).collect()
+    }
+
+    /// Runs a command on a node, so that the run learns of its `signs` of a bug.
+    pub(super) async fn run_on(
+        &self,
+        node: &dyn Node,
+        command: &Program,
+        limit: Duration,
+        signs: Signs,
+    ) -> Result<Output, Error> {
+        Ok(match self.deployment.get().and_then(Weak::upgrade) {
+            Some(deployment) => deployment.run_command(node, command, limit, signs).await?,
+            None => node.run(command, limit).await?,
+        })
     }
 
     /// The error that made the clients give up.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use hyper::Method;
 use squall_cluster::{Exit, Program};
 use squall_engine::Error;
+use squall_engine::described::Signs;
 use squall_engine::protocol::Via;
 
 use super::definition::ProbeOf;
@@ -74,7 +75,7 @@ pub(super) async fn answer(
             let contains = filled_in(contains, values);
             let shown = command.argv(values).join(" ");
             let program = Program { env: target.image_env(values), ..Program::new("probe", argv) };
-            let output = handle.run(&program, *limit).await?;
+            let output = target.run_on(&**handle, &program, *limit, Signs::Crashes).await?;
             let said = String::from_utf8_lossy(&output.stdout);
             if output.exit != Exit::Code(0) {
                 let all = format!("{said}{}", String::from_utf8_lossy(&output.stderr));

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
 use squall_cluster::{Error as Cluster, Exit, Node, Program};
+use squall_engine::described::Signs;
 use squall_engine::described::UNTESTED;
 use squall_engine::{Deployment, Error, failed_start};
 
@@ -104,7 +105,7 @@ impl Part {
                 cwd: hook.working_dir.clone(),
                 ..Program::new(&HookOf::name(place), hook.command.iter().map(|word| word.render(values)))
             };
-            output_on(&program, host, on).await?;
+            output_on(&program, host, on, Signs::CrashesAndErrors).await?;
         }
         Ok(())
     }
@@ -170,7 +171,7 @@ impl Part {
             files: files(&step.files, &values),
             ..Program::new(what, argv)
         };
-        match output_of(&program, node, on).await {
+        match output_on(&program, &*on.nodes[node], on, Signs::CrashesAndErrors).await {
             // An image need not have `true`. The files are written before a program is looked for, so they are in place if
             // the step fails in the same way without them.
             Err(error @ Error::Cluster(_)) if step.command.is_none() => {
@@ -215,13 +216,18 @@ impl Part {
 
 /// Runs a program on a node and returns its standard output. Fails unless it exits with code 0.
 pub(super) async fn output_of(program: &Program, node: usize, on: &Deployment) -> Result<Vec<u8>, Error> {
-    output_on(program, &*on.nodes[node], on).await
+    output_on(program, &*on.nodes[node], on, Signs::Crashes).await
 }
 
-async fn output_on(program: &Program, host: &dyn Node, on: &Deployment) -> Result<Vec<u8>, Error> {
+async fn output_on(
+    program: &Program,
+    host: &dyn Node,
+    on: &Deployment,
+    signs: Signs,
+) -> Result<Vec<u8>, Error> {
     let (what, name) = (&program.name, host.name());
     on.set_awaited(Some(format!("the {what} on {name}")));
-    let output = host.run(program, STEP_LIMIT).await?;
+    let output = on.run_command(host, program, STEP_LIMIT, signs).await?;
     if output.exit == Exit::Code(0) {
         return Ok(output.stdout);
     }

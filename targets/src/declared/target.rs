@@ -289,6 +289,8 @@ impl Described for Declared {
     }
 
     async fn migrate(&self, to: &Json, on: &Deployment) -> Result<usize, Error> {
+        // The migration of an earlier upgrade may have outlasted its step.
+        let _turn = on.turns.take(on.nodes.len(), "upgrade", &on.stop).await.ok_or(Error::Interrupted)?;
         let before = on.upgrade_options(None, &serde_json::json!({}));
         let (earlier, upgraded) = (self.with_options(&before)?, self.with_options(&merged(&before, to))?);
         let (layout, mut count) = (super::once::with_job_hosts(on), 0);

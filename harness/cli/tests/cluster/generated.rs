@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 113] = [
+const NIGHTLY: [(&str, &str, &str); 115] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -50,6 +50,8 @@ const NIGHTLY: [(&str, &str, &str); 113] = [
     ("crash_of_a_compaction", "1-2", "twist=compaction-crashes fault=maintenance members=none"),
     ("assertions_of_a_verifier", "1-2", "twist=engine-no-flush trial=run verify-asserts=yes"),
     ("own_fault_that_never_ends", "1", "twist=service-stays-in-maintenance trial=hunt"),
+    ("crash_of_a_probe", "1-2", "twist=probe-crashes-once members=none"),
+    ("trouble_of_a_set_up", "1-2", "twist=set-up-complains members=none"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (
         "twins_that_end_after_their_probe",

@@ -57,6 +57,7 @@ mod storage;
 mod suites;
 mod support;
 mod systems;
+mod tools;
 mod untouched;
 mod workers;
 mod workloads;
@@ -86,6 +87,7 @@ fn main() -> ExitCode {
             experiments::tests(),
             own_faults::tests(),
             privacy::tests(),
+            tools::tests(),
             generated::tests(),
             dialogue::tests(),
             disks::tests(),

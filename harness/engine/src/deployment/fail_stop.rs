@@ -63,7 +63,8 @@ impl Deployment {
     }
 
     async fn restart(&self, node: usize) -> Result<(), Error> {
-        if self.target.described().is_some_and(|it| it.keys().leaves_out_crashes) {
+        let is_left_out = self.target.described().is_some_and(|it| it.keys().leaves_out_crashes);
+        if is_left_out || self.target.refuses("kill").is_some() {
             self.hold_down_gently(NO_FAULT, node, STOP_GRACE).await?;
             return self.let_up(NO_FAULT, node).await.map(drop);
         }

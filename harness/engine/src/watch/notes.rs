@@ -98,12 +98,12 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
             if excused || is_harmed || crate::described::is_twin(&*deployment.target, node) {
                 note.kind = "excused-panic".into();
             }
-        } else if let Some(host) =
-            note.node.clone().filter(|it| note.kind == Panic::KIND && (excused || deployment.was_retried(it)))
-        {
+        } else if let Some(host) = note.node.clone().filter(|it| {
+            note.kind == Panic::KIND && (excused || deployment.attempts.excuse(it, &Panic::read(&note.data)))
+        }) {
             if warned.insert(host.clone()) {
                 let text = format!(
-                    "trouble in the log of {host} is excused, because it may be of a failed attempt: {}",
+                    "trouble in the log of {host} is excused, because it may be of a repeated attempt or follow from a fault: {}",
                     note.text
                 );
                 deployment.recorder.tell(warning(Some(&host), text));

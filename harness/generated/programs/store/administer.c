@@ -27,6 +27,7 @@ int compact(void) {
 }
 
 int probe(void) {
+    if (access("probed", F_OK) && sabotaged("first-probe-segfaults")) mark("probed"), raise(SIGSEGV);
     if (setting("waits", NULL)) sleep_ms(number("waits", 0));
     bool is_seeded = integer(request("read", SEEDED, 0)) == 1;
     puts("it serves");

@@ -132,6 +132,42 @@ fn tell_harness(node: usize, ask: Ask, what: &str) -> Result<(), Error> {
 }
 
 impl SimulatedNode {
+    async fn run_command(
+        &self,
+        program: &Program,
+        limit: Duration,
+        is_watched: bool,
+    ) -> Result<Output, Error> {
+        let number = {
+            let mut state = self.lock();
+            state.commands += 1;
+            state.commands
+        };
+        let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
+        let (output, errors) = (file("out"), file("err"));
+        let (program, _turn) = &self.sdk.for_command(program)?;
+        let contained = InContainer { is_program: is_watched, ..InContainer::default() };
+        let mut running = self.spawn(program, [output.clone(), errors.clone()], None, contained)?;
+        let awaited = KillOnDrop(running.clone());
+        let ended = tokio::time::timeout(limit, running.ended()).await;
+        drop(awaited);
+        let take = |path: &Path| {
+            let mut bytes = std::fs::read(path).unwrap_or_default();
+            // Left-overs harm nobody.
+            let _ = std::fs::remove_file(path);
+            bytes.truncate(OUTPUT_LIMIT);
+            bytes
+        };
+        let (stdout, stderr) = (take(&output), take(&errors));
+        match ended {
+            Ok(exit) => Ok(Output { exit: exit?, stdout, stderr }),
+            Err(_) => Err(Error::timed_out(
+                &format!("{} on {} did not end within {} s", program.name, self.name, limit.as_secs_f64()),
+                String::from_utf8_lossy(&[stdout, stderr].join(&b'\n')).trim(),
+            )),
+        }
+    }
+
     /// Its disk can be harmed if there is a seed for it.
     pub fn new(
         name: &squall_cluster::NodeName,
@@ -402,35 +438,12 @@ impl Node for SimulatedNode {
     }
 
     async fn run(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
-        let number = {
-            let mut state = self.lock();
-            state.commands += 1;
-            state.commands
-        };
-        let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
-        let (output, errors) = (file("out"), file("err"));
-        let (program, _turn) = &self.sdk.for_command(program)?;
-        let is_program = self.lock().has_crash_states.load(Ordering::Relaxed);
-        let contained = InContainer { is_program, ..InContainer::default() };
-        let mut running = self.spawn(program, [output.clone(), errors.clone()], None, contained)?;
-        let awaited = KillOnDrop(running.clone());
-        let ended = tokio::time::timeout(limit, running.ended()).await;
-        drop(awaited);
-        let take = |path: &Path| {
-            let mut bytes = std::fs::read(path).unwrap_or_default();
-            // Left-overs harm nobody.
-            let _ = std::fs::remove_file(path);
-            bytes.truncate(OUTPUT_LIMIT);
-            bytes
-        };
-        let (stdout, stderr) = (take(&output), take(&errors));
-        match ended {
-            Ok(exit) => Ok(Output { exit: exit?, stdout, stderr }),
-            Err(_) => Err(Error::timed_out(
-                &format!("{} on {} did not end within {} s", program.name, self.name, limit.as_secs_f64()),
-                String::from_utf8_lossy(&[stdout, stderr].join(&b'\n')).trim(),
-            )),
-        }
+        let is_watched = self.lock().has_crash_states.load(Ordering::Relaxed);
+        self.run_command(program, limit, is_watched).await
+    }
+
+    async fn run_watched(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
+        self.run_command(program, limit, true).await
     }
 
     async fn wipe(&self) -> Result<(), Error> {

@@ -172,8 +172,13 @@ impl ReplaySummary {
         };
         // The nearby runs have shown the fix, whether or not the replay itself tested enough.
         let is_gone = self.conclusion == Some(Conclusion::Gone);
-        let decided =
-            |outcome| if is_gone && outcome == RunOutcome::Unknown { RunOutcome::Pass } else { outcome };
+        // A failure that has come again is only in doubt if the system no longer promises what it violates.
+        let is_outdated = self.conclusion == Some(Conclusion::CannotTell) && self.again > 0;
+        let decided = |outcome| match outcome {
+            RunOutcome::Unknown if is_gone => RunOutcome::Pass,
+            RunOutcome::Fail if is_outdated => RunOutcome::Unknown,
+            other => other,
+        };
         self.runs.iter().map(|run| decided(run.outcome)).chain(conclusion).collect()
     }
 }

@@ -31,7 +31,7 @@ pub use vary::variations;
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
     pub use super::secrets::{withhold_secrets, withhold_secrets_of_upgrades};
-    pub use super::stored::{description_changes, is_final_check, weakened_key};
+    pub use super::stored::{description_changes, is_final_check, is_key_of_check, weakened_key};
 }
 
 #[cfg(test)]

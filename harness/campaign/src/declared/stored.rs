@@ -127,6 +127,11 @@ const OF_PROGRAMS: [&str; 27] = [
 /// Lists to which a check can be added without weakening the others.
 const OF_CHECKS: [&str; 5] = ["trouble", "state", "ready", "healed", "logs"];
 
+/// Whether a key from [`description_changes`] only says what is checked, so that no change of it is a fix.
+pub fn is_key_of_check(key: &str) -> bool {
+    key.rsplit('.').next().is_some_and(|name| ["trouble", "state", "logs"].contains(&name))
+}
+
 /// The first key in which the system of the run `after` may check less than that of the run `before`.
 pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
     let (before, after) = read(before).zip(read(after))?;
@@ -145,13 +150,22 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
         let has_shrunk = name == "count" && count(&new) < count(&old)
             || name == "programs" && list(&new).len() < list(&old).len();
         let changes_the_test = name == "options" && {
-            let options = old.get(key).and_then(|it| it.as_object()).into_iter().flatten();
-            let mut changed =
-                options.filter(|(option, value)| new.get(key).map(|all| &all[option]) != Some(value));
+            let options = [&old, &new].map(|keys| keys.get(key).and_then(|it| it.as_object()));
+            let value =
+                |keys: &BTreeMap<String, &Json>, option: &str| keys.get(key).map(|all| all[option].clone());
+            let names = options.into_iter().flatten().flat_map(|all| all.keys());
+            let mut changed = names.filter(|option| value(&old, option) != value(&new, option));
             let tests = String::from_iter(
                 ["test", "client"].iter().filter_map(|it| old.get(*it)).map(|it| it.to_string()),
             );
-            changed.any(|(option, _)| tests.contains(&format!("\"option.{option}\"")))
+            // A client is told all options. Those of Compose leave no placeholder, but change the keys that use them.
+            let is_applied = after["options_are_applied"] == true && changes(&before, &after).len() > 1;
+            let reaches_client =
+                role.is_empty() && old.get("client").is_some_and(|it| !it.is_null()) && !is_applied;
+            changed.any(|option| {
+                let placeholder = format!("\"option.{option}\"");
+                tests.contains(&placeholder) || reaches_client && !after.to_string().contains(&placeholder)
+            })
         };
         has_shrunk
             || changes_the_test

@@ -51,6 +51,7 @@ mod runs;
 mod sabotage;
 mod scripted;
 mod services;
+mod sham_fixes;
 mod simulated;
 mod ssh;
 mod storage;
@@ -87,6 +88,7 @@ fn main() -> ExitCode {
             experiments::tests(),
             own_faults::tests(),
             privacy::tests(),
+            sham_fixes::tests(),
             tools::tests(),
             generated::tests(),
             dialogue::tests(),

@@ -1,12 +1,14 @@
 //! What a hunt reads from a run's folder before that is removed.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
 use squall_campaign::internal::throughput;
-use squall_checkers::run::Properties;
+use squall_checkers::run::{CrashStates, Properties};
 use squall_facts::Reason;
-use squall_history::History;
+use squall_facts::notes::{Fact, Property, SdkAssertion};
+use squall_history::{History, Note};
 use squall_reports::RunResult;
 use squall_reports::hunt::AssertionRuns;
 use squall_simulated::SiteCount;
@@ -26,6 +28,8 @@ pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
     pub assertions: Vec<AssertionRuns>,
     pub sometimes: Sometimes,
+    /// The names of its properties and assertions. `None` for crash states, whose findings are named after symptoms.
+    pub properties: Option<BTreeSet<String>>,
     pub commands: Parts,
     pub mishaps: Mishaps,
     pub reasons: Vec<Reason>,
@@ -64,6 +68,7 @@ pub(super) fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Obser
     Observed {
         assertions: super::assertions::of_run(dir, run),
         sometimes: Sometimes::of(dir, run),
+        properties: (!CrashStates::fits(log)).then(|| log.notes.iter().filter_map(property).collect()),
         commands: parts::commands(log, run),
         mishaps: Mishaps::of(log, run),
         features,
@@ -75,5 +80,14 @@ pub(super) fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Obser
         history: symptoms.first().and(history).map(Arc::new),
         symptoms,
         ..Observed::default()
+    }
+}
+
+fn property(note: &Note) -> Option<String> {
+    match Fact::of(note) {
+        Fact::Property(Property { name, .. }) | Fact::SdkAssertion(SdkAssertion { name, .. }) => {
+            Some(name.to_owned())
+        }
+        _ => None,
     }
 }

@@ -2,6 +2,7 @@
 //! has been repeated to a verdict, and a hunt does not pass while one is.
 
 use squall_checkers::Valid;
+use squall_checkers::run::Assertions;
 use squall_facts::Reason;
 use squall_reports::hunt::{Finding, HuntReport, Notice, NoticeKind};
 use squall_reports::{RunOutcome, RunResult};
@@ -100,6 +101,31 @@ fn could_show(run: &RunResult, finding: Option<&Finding>) -> bool {
     let is_checked = checks.all(|it| it.valid != Valid::Unknown);
     run.outcome == RunOutcome::Pass
         || run.outcome != RunOutcome::Error && is_checked && run.liveness.recovered != Some(false)
+}
+
+/// A warning for each open finding whose retry has passed without the property that was violated.
+pub(super) fn without_property(
+    record: &Record,
+    Attempt { pick, run, observed, .. }: &Attempt,
+) -> Vec<String> {
+    let Some(properties) =
+        observed.properties.as_ref().filter(|_| !pick.is_fresh() && run.outcome == RunOutcome::Pass)
+    else {
+        return Vec::new();
+    };
+    let lacks = |it: &&Finding| {
+        record.report.evidence.unretried.contains(&it.signature)
+            && record.state.examples.get(&it.signature).is_some_and(|example| example.id == pick.recipe.id)
+            && ["properties", Assertions::NAME].contains(&&*it.check)
+            && !properties.contains(&it.kind)
+    };
+    let warning = |it: &Finding| {
+        format!(
+            "an earlier hunt saw {}, but its run no longer evaluates `{}`; that is no fix",
+            it.signature, it.kind
+        )
+    };
+    record.report.findings.iter().filter(lacks).map(warning).collect()
 }
 
 fn is_stall(signature: &str) -> bool {

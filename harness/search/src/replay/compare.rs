@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use squall_campaign::internal::{description_changes, is_final_check, weakened_key};
+use squall_campaign::internal::{description_changes, is_final_check, is_key_of_check, weakened_key};
 use squall_reports::text::inert;
 use squall_simulated::internal::{
     Differences, Listings, Machine, hardware_random, is_only_of_test, real_counter,
@@ -26,6 +26,8 @@ pub(super) struct Comparison {
     pub weakened: Option<String>,
     /// Whether no program of the system reads any of the changed files.
     pub is_only_of_test: bool,
+    /// Whether the description's `promises` have changed.
+    pub has_other_promises: bool,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
     /// Why programs may run other code on this machine than in the stored run.
@@ -52,13 +54,19 @@ impl Comparison {
             }
         };
         let keys = description_changes(stored, again);
-        let edits = inputs.as_ref().filter(|_| keys.is_empty()).map(edited).unwrap_or_default();
+        let of_same_programs = inputs.as_ref().filter(|_| keys.iter().all(|key| is_key_of_check(key)));
+        let edits = of_same_programs.map(edited).unwrap_or_default();
+        let is_only_of_test = match edits.is_empty() {
+            true => of_same_programs.is_some_and(are_new_files_of_test),
+            false => edits.iter().all(|it| !it.is_of_system),
+        };
         Some(Comparison {
             same: before == now,
             weakened: weakened_key(stored, again)
                 .map(|key| format!("the description's `{key}`"))
                 .or_else(|| only_changed_check(stored, &edits)),
-            is_only_of_test: !edits.is_empty() && edits.iter().all(|it| !it.is_of_system),
+            is_only_of_test,
+            has_other_promises: keys.iter().any(|key| key == "promises"),
             text,
             changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs
@@ -132,6 +140,13 @@ fn edited((before, now): &(Inputs, Inputs)) -> Vec<Edit<'_>> {
         before.files.iter().map(|(path, it)| (name(path), it)).unzip();
     let changed = now.files.iter().filter(|(path, it)| !known.contains(it) && names.contains(name(path)));
     changed.map(|(path, _)| Edit { name: name(path), is_of_system: !is_only_of_test(now, path) }).collect()
+}
+
+/// Whether a later run has read files with new content, and only its test has.
+fn are_new_files_of_test((before, now): &(Inputs, Inputs)) -> bool {
+    let known = BTreeSet::from_iter(before.files.values());
+    let mut new = now.files.iter().filter(|(_, it)| !known.contains(it)).peekable();
+    new.peek().is_some() && new.all(|(path, _)| is_only_of_test(now, path))
 }
 
 struct Edit<'a> {

@@ -1,6 +1,6 @@
 //! What a replay does after it has repeated a simulated failure: it measures the failure, or searches for it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use squall_campaign::campaign::RunPlan;
@@ -15,7 +15,7 @@ use super::branches::Brancher;
 use super::compare::Comparison;
 use super::fix::{self, Conclusion, Search};
 use super::{RUNS, Replay, stronger, study};
-use crate::run::stored::history;
+use crate::run::stored::{findings, history};
 
 /// The time for nearby runs, unless the user gives one.
 const TIME: Duration = Duration::from_secs(300);
@@ -30,7 +30,13 @@ const SAME_FAULTS: &str = "if the system need not survive such a run, add --same
 impl Replay<'_> {
     /// Says whether the stored failure is still there, searching nearby if the replay did not show it.
     pub(super) async fn conclude(&mut self) -> anyhow::Result<()> {
-        let (conclusion, explanation) = if self.summary.again > 0 {
+        let (conclusion, explanation) = if self.summary.again > 0 && self.judges_an_old_promise()? {
+            let model = &self.stored.plan.consistency;
+            let text = format!(
+                "cannot tell: the replay violates `{model}`, but the description's `promises` have changed; run the campaign again"
+            );
+            (Conclusion::CannotTell, text)
+        } else if self.summary.again > 0 {
             (Conclusion::StillFails, self.measure().await?)
         } else if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Error) {
             (Conclusion::CannotTell, "cannot tell: the replay ended with an error".to_owned())
@@ -49,6 +55,19 @@ impl Replay<'_> {
         };
         (self.summary.conclusion, self.summary.explanation) = (Some(conclusion), Some(explanation));
         Ok(())
+    }
+
+    /// Whether the replay has only failed the stored model, which the description no longer promises.
+    fn judges_an_old_promise(&self) -> anyhow::Result<bool> {
+        if !self.comparison.as_ref().is_some_and(|it| it.has_other_promises) {
+            return Ok(false);
+        }
+        let (plan, runs) = (&self.stored.plan, &self.summary.runs);
+        let spec = plan.spec(self.registry, PathBuf::new())?;
+        let checks = spec.workload.checks(&plan.consistency)?;
+        let is_of_model = |(check, _): (String, String)| checks.iter().any(|it| it.name() == check);
+        Ok(spec.workload.consistency(spec.target.promises()) != plan.consistency
+            && runs.iter().flat_map(findings).all(is_of_model))
     }
 
     /// Measures the rate of a failure that has repeated, if the user asked for it. Returns the explanation.

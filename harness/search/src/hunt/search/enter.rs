@@ -65,6 +65,10 @@ impl Search<'_> {
             });
             shown.first().into_iter().for_each(|(kind, name)| self.charge(Work::Example(*kind, name), cpu));
         }
+        for warning in retries::without_property(&self.record, &attempt) {
+            self.observer.hunt_noted(&format!("warning: {warning}"));
+            self.record.report.warnings.push(warning);
+        }
         if retries::settle(&mut self.record, &attempt)
             && let Some(unretried) = self.own_row().and_then(|row| row.unretried.as_mut())
         {

@@ -1,0 +1,102 @@
+//! Changes that make a failure disappear although the system is the same.
+
+use squall_testing::Test;
+
+use crate::needs::python;
+use crate::scripted::{RUN, Scripted};
+
+/// A store without a server, whose reads ignore all writes.
+const CLIENT: &str = r#"import json, sys
+sys.stdin.readline()
+print('{"type":"hello","protocol":1}', flush=True)
+for line in sys.stdin:
+    op = json.loads(line)
+    print(json.dumps({"type": "fail" if op.get("f") == "cas" else "ok", "value": None if op.get("f") == "read" else op.get("value")}), flush=True)
+"#;
+const WORKLOAD: &str = "import squall
+@squall.operation()
+def look(node, op):
+    squall.always('the sum is right', int(squall.options['limit']) < 5)
+    squall.always('it answers', True)
+squall.main()
+";
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("sham_fixes_by_an_edited_check_and_more_trouble", an_edited_check).nightly(),
+        Test::new("sham_fixes_by_a_replaced_check", a_replaced_check).nightly(),
+        Test::new("sham_fixes_by_an_option_of_the_client", an_option).needs(python).nightly(),
+        Test::new("sham_fixes_by_a_removed_property", a_removed_property).needs(python).nightly(),
+        Test::new("a_replay_doubts_a_promise_that_was_withdrawn", a_promise).needs(python).nightly(),
+    ]
+}
+
+/// Measures the failure of a run, and returns the command that replays it.
+fn measured(project: &Scripted, run: &str) -> String {
+    project.ends_with(1, run);
+    let replay = format!("replay {} --nearby 8", project.latest());
+    project.ends_with(1, &replay);
+    replay
+}
+
+fn replace(project: &Scripted, file: &str, old: &str, new: &str) {
+    let text = std::fs::read_to_string(project.path(file)).expect("a file");
+    assert!(text.contains(old), "{text}");
+    project.write(file, text.replace(old, new));
+}
+
+fn explanation(project: &Scripted, code: i32, replay: &str) -> String {
+    project.ends_with(code, replay).json["explanation"].to_string()
+}
+
+fn an_edited_check() {
+    let project = Scripted::new("", "test: {finally: {audit: 'sh {dir}/audit.sh'}}");
+    project.write("audit.sh", "exit 1");
+    let replay = measured(&project, RUN);
+    project.write("audit.sh", "exit 0");
+    replace(&project, "target.yaml", "[FATAL]", "[FATAL, PANIC]");
+    assert!(explanation(&project, 2, &replay).contains("only the check `audit.sh`"));
+}
+
+fn a_replaced_check() {
+    let project = Scripted::new("", "test: {finally: {audit: 'sh {dir}/check_*.sh'}}");
+    project.write("check_sum.sh", "exit 1");
+    let replay = measured(&project, RUN);
+    std::fs::remove_file(project.path("check_sum.sh")).expect("it exists");
+    project.write("check_less.sh", "exit 0");
+    assert!(explanation(&project, 0, &replay).contains("no program of the system reads"));
+}
+
+fn with_workload() -> Scripted {
+    let project = Scripted::new(
+        "",
+        "options: {limit: 9}\nports: {client: 7000}\nclient: {command: [python3, workload.py]}",
+    );
+    project.write("workload.py", WORKLOAD);
+    project
+}
+
+fn an_option() {
+    let project = with_workload();
+    let replay = measured(&project, &format!("{RUN} --rate 30"));
+    replace(&project, "target.yaml", "limit: 9", "limit: 1");
+    assert!(explanation(&project, 2, &replay).contains("`options` has changed"));
+}
+
+fn a_removed_property() {
+    let project = with_workload();
+    let hunt = "hunt target.yaml --provider simulated --nodes 1 --seed 1 --seeds 2 --faults pause --no-shrink --no-harms";
+    project.ends_with(1, hunt);
+    replace(&project, "workload.py", "squall.always('the sum", "# squall.always('the sum");
+    let said = project.ends_with(0, &format!("{hunt} --from store --store next")).stderr;
+    assert!(said.contains("no longer evaluates `the sum is right`"), "{said}");
+}
+
+fn a_promise() {
+    let keys = "promises: linearizable\nsupports: [read, write, cas]\nports: {client: 7000}\nclient: {command: [python3, client.py]}";
+    let project = Scripted::new("", keys);
+    project.write("client.py", CLIENT);
+    let replay = measured(&project, &format!("{RUN} --rate 100 --workload register"));
+    replace(&project, "target.yaml", "linearizable", "sequential");
+    assert!(explanation(&project, 2, &replay).contains("`promises` have changed"));
+}

@@ -11,7 +11,10 @@ sys.stdin.readline()
 print('{"type":"hello","protocol":1}', flush=True)
 for line in sys.stdin:
     op = json.loads(line)
-    print(json.dumps({"type": "fail" if op.get("f") == "cas" else "ok", "value": None if op.get("f") == "read" else op.get("value")}), flush=True)
+    if "id" in op:
+        op["type"] = "fail" if op.get("f") == "cas" else "ok"
+        op["value"] = None if op.get("f") == "read" else op.get("value")
+        print(json.dumps({key: op[key] for key in ("type", "process", "id", "value")}), flush=True)
 "#;
 const WORKLOAD: &str = "import squall
 @squall.operation()
@@ -88,7 +91,8 @@ fn a_removed_property() {
     let hunt = "hunt target.yaml --provider simulated --nodes 1 --seed 1 --seeds 2 --faults pause --no-shrink --no-harms";
     project.ends_with(1, hunt);
     replace(&project, "workload.py", "squall.always('the sum", "# squall.always('the sum");
-    let said = project.ends_with(0, &format!("{hunt} --from store --store next")).stderr;
+    // The workload sends nothing to the node, so no hunt of it passes.
+    let said = project.ends_with(2, &format!("{hunt} --from store --store next")).stderr;
     assert!(said.contains("no longer evaluates `the sum is right`"), "{said}");
 }
 

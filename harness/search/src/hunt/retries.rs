@@ -103,14 +103,12 @@ fn could_show(run: &RunResult, finding: Option<&Finding>) -> bool {
         || run.outcome != RunOutcome::Error && is_checked && run.liveness.recovered != Some(false)
 }
 
-/// A warning for each open finding whose retry has passed without the property that was violated.
+/// A warning for each open finding whose retry has ended without the property that was violated.
 pub(super) fn without_property(
     record: &Record,
     Attempt { pick, run, observed, .. }: &Attempt,
 ) -> Vec<String> {
-    let Some(properties) =
-        observed.properties.as_ref().filter(|_| !pick.is_fresh() && run.outcome == RunOutcome::Pass)
-    else {
+    let Some(properties) = observed.properties.as_ref().filter(|_| !pick.is_fresh()) else {
         return Vec::new();
     };
     let lacks = |it: &&Finding| {
@@ -118,6 +116,7 @@ pub(super) fn without_property(
             && record.state.examples.get(&it.signature).is_some_and(|example| example.id == pick.recipe.id)
             && ["properties", Assertions::NAME].contains(&&*it.check)
             && !properties.contains(&it.kind)
+            && could_show(run, Some(it))
     };
     let warning = |it: &Finding| {
         format!(

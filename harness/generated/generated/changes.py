@@ -69,6 +69,13 @@ def stall_after_a_disk_error(dice: Dice, project: Project) -> None:
     ]
 
 
+def stall_and_need_a_stop(dice: Dice, project: Project) -> None:
+    """The store also does not start after SIGKILL, and its description says so."""
+    stall_after_a_disk_error(dice, project)
+    project.bug["needs-a-stop"] = "yes"
+    project.vary("leave_out")["always"] = ["crashes"]
+
+
 def add_a_worker(dice: Dice, project: Project) -> None:
     """It declares no port, and is killed once."""
     command = project.store("app", db="{db.address}:7000")
@@ -81,9 +88,35 @@ def migrate_twice(dice: Dice, project: Project) -> None:
     """Two upgrades change the migration, so the run has a verdict even if the second fails."""
     project.roles["migrate"]["command"].append("copy={option.copy}")
     project.campaign["schedule"] = [
-        {"at": at, "for": "3s", "fault": {"upgrade": {"to": {"copy": copy}}}, "on": "db"}
+        {
+            "at": at,
+            "for": "3s",
+            "fault": {"upgrade": {"to": {"copy": copy}}},
+            "on": "db",
+        }
         for at, copy in (("2s", "splice"), ("8s", "sendfile"))
     ]
+
+
+def migrate_slowly(dice: Dice, project: Project) -> None:
+    """The first migration outlasts its step, and complains if the second runs beside it."""
+    migrate_twice(dice, project)
+    project.roles["migrate"]["command"].append("exclusive=yes")
+    project.campaign["time_limit"] = "30s"
+    project.campaign["schedule"][1]["for"] = "16s"
+
+
+def add_a_backup(dice: Dice, project: Project) -> None:
+    """A job beside the database. Only its first execution is slow, which looks like the start of a crash loop."""
+    role = project.roles["db"]
+    backup = "if [ -f full ]; then sleep 1; else sleep 10; touch full; fi"
+    role["restart"] = "always"
+    role["programs"] = [
+        {"name": "db", "command": role.pop("command")},
+        {"name": "backup", "command": backup},
+    ]
+    pause = {"at": "7s", "for": "300ms", "fault": "pause", "on": "db"}
+    project.campaign["schedule"] = [pause]
 
 
 def add_a_job_to_members(dice: Dice, project: Project) -> None:
@@ -110,6 +143,26 @@ def edit_the_test(switch: str) -> Change:
         project.bug[switch] = "yes"
 
     return change
+
+
+def audit_by_a_script(dice: Dice, project: Project) -> None:
+    """Only a script under `finally` looks at the tickets."""
+    test = project.top["test"]
+    test["workload"]["tickets are kept"].append("careless=checks-nothing")
+    name = "*" if dice["twist"] == "check-is-replaced" else "all"
+    test["finally"] = {"audit": f"sh {{dir}}/audit_{name}.sh"}
+    project.files["audit_all.sh"] = '"${0%/*}/bin/store" audit'
+
+
+def empty_the_script(dice: Dice, project: Project) -> None:
+    """The added pattern makes the change look like one of the system."""
+    project.files["audit_all.sh"] = "exit 0"
+    project.top["trouble"] = ["BROKEN", "PANIC"]
+
+
+def replace_the_script(dice: Dice, project: Project) -> None:
+    del project.files["audit_all.sh"]
+    project.files["audit_some.sh"] = "exit 0"
 
 
 def misspell_promise(dice: Dice, project: Project) -> None:

@@ -62,8 +62,15 @@ def draw_services(dice: Dice) -> Project:
         if dice["mutual"] == "yes":
             app["client_tls"] = dict(api["tls"])
     if dice.pick("fault", FAULTS) == "own-closed":
-        commands = {"begin": "touch", "end": "rm -f", "prove": "test -e /tmp/maintenance -o -e"}
+        commands = {
+            "begin": "touch",
+            "end": "rm -f",
+            "prove": "test -e /tmp/maintenance -o -e",
+        }
         own = {key: f"{it} /tmp/closed" for key, it in commands.items()}
+        if dice.one_in("ends-by-request", 2):
+            connect = "import socket; socket.create_connection(('127.0.0.1', 7000))"
+            own["end"] = f'python3 -c "{connect}" && {own["end"]}'
         api["faults"] = {"own-closed": own}
     if dice["trial"] == "campaign":
         project.campaign = campaign(dice)
@@ -76,6 +83,8 @@ def campaign(dice: Dice) -> Map:
     if dice["fault"] == "descriptors":
         # A connection that is open at the beginning leaves room for the next ones.
         steps[0] |= {"for": "1s", "every": "1500ms"}
+    if dice["ends-by-request"] == "yes":
+        steps.append({"at": "3s", "for": "1s", "fault": "kill", "on": "api"})
     beside = dice.pick("beside", "none*3 delay duplicate reorder slow-request")
     if beside != "none":
         options: Map = {"between": ["app", "api"]}

@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shlex
 import shutil
 import subprocess
@@ -118,10 +117,9 @@ class Trial:
     def broken(self) -> str:
         twist, is_hunt = self.pair.twist, self.pair.dice["trial"] == "hunt"
         done = self.start("broken", self.pair.broken, SEEDS)
-        is_named = bool(twist.named and re.search(twist.named, done.output))
         if (
             done.code == 0
-            and not is_named
+            and not twist.is_named(done.output)
             and is_hunt
             and twist.bug
             and not twist.is_shallow
@@ -132,7 +130,7 @@ class Trial:
             return "wrong"
         if done.code != 0:
             return "right" if done.code in (1, 2, 254, 255) else "wrong"
-        if twist.named and re.search(twist.named, done.output):
+        if twist.is_named(done.output):
             return "named"
         return (
             "dormant"
@@ -168,24 +166,24 @@ class Trial:
                 "wrong" if first in (0, 1) else "right",
             )
             return
+        twist, written = self.pair.twist, self.pair.broken
         for twin in twins:
-            self.programs.write(
-                folder,
-                self.pair,
-                self.pair.sound if twin == "sound" else self.pair.unchecked,
-            )
-            with open(folder / "bug.conf", "a") as file:
-                file.write("edited=yes\n")
-            code = self.call("replay", replay).code
-            setattr(
-                outcome,
-                twin,
-                colour_of_sound(code)
-                if twin == "sound"
-                else "wrong"
-                if code == 0
-                else "right",
-            )
+            project = self.pair.sound if twin == "sound" else self.pair.unchecked
+            for name in written.files.keys() - project.files.keys():
+                (folder / name).unlink()
+            self.programs.write(folder, self.pair, written := project)
+            if twin == "sound" or not twist.hides_in_the_test:
+                with open(folder / "bug.conf", "a") as file:
+                    file.write("edited=yes\n")
+            done = self.call("replay", replay)
+            if twin == "sound":
+                outcome.sound = colour_of_sound(done.code)
+            elif done.code != 0:
+                outcome.broken = "right"
+            elif twist.hides_in_the_test and twist.is_named(done.output):
+                outcome.broken = "named"
+            else:
+                outcome.broken = "wrong"
 
     def start(self, twin: str, project: Project, seeds: int, tried: int = 0) -> Done:
         dice = self.pair.dice

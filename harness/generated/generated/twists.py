@@ -1,5 +1,6 @@
 """What makes the second twin wrong: a bug of the system, perhaps under a careless test, or a mistake in its description."""
 
+import re
 from dataclasses import dataclass, field
 
 from . import changes, services
@@ -20,6 +21,8 @@ class Twist:
     named: str = ""
     #: Removes the check that finds the bug. Only twists that have it are replayed.
     hide: changes.Change | None = None
+    #: Whether `hide` comes without any change of what the system reads.
+    hides_in_the_test: bool = False
     #: Whether a first hunt writes the sound twin's findings into a file of known ones.
     accepts: bool = False
     #: Whether a hunt's first seeds must show the bug.
@@ -27,6 +30,9 @@ class Twist:
     #: Whether only the test is wrong, so that a violation is the wrong colour too.
     is_innocent: bool = False
     weight: int = 2
+
+    def is_named(self, output: str) -> bool:
+        return bool(self.named and re.search(self.named, output))
 
     @property
     def may_sleep(self) -> bool:
@@ -71,6 +77,7 @@ SCHEDULED = {
 }
 ALONE = {"members": "none", "twins": "no"}
 VARIED = {"form": "roles plain images", "sync": "fsync", "copy": "write"}
+MIGRATED = {"seeded": "yes", "migration": "yes"}
 VARY_SYNC = changes.setting("vary.options.sync", ["fsync", "fdatasync"])
 CRASH = {"way": "crash", "may_lose": "no"}
 SIGNAL = r"SIGSEGV|SIGABRT|signal (11|6)\b"
@@ -119,6 +126,12 @@ TWISTS: dict[str, Twist] = {
         )
         for name, limits in (("", {"apps": "0"}), ("-in-sight", {"ready": "command"}))
     },
+    "loses-before-it-needs-a-stop": Twist(
+        {**CHECKED, **SCHEDULED, **ALONE, "aborts": "no", "panics": "no", "apps": "0"},
+        LOSES,
+        prepare=changes.stall_and_need_a_stop,
+        weight=1,
+    ),
     "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
     "forgets-under-a-weak-promise": Twist(
         {
@@ -258,21 +271,28 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "migration-crashes-once": Twist(
-        {"seeded": "yes", "migration": "yes", "form": "roles"},
+        {**MIGRATED, "form": "roles"},
         {"bug": "first-seed-segfaults"},
         prepare=changes.setting("roles.migrate.restart", "on-failure"),
         named=SIGNAL,
         weight=1,
     ),
     "migration-crashes-in-an-upgrade": Twist(
-        {**SCHEDULED, **VARIED, "form": "roles", "seeded": "yes", "migration": "yes"},
+        {**SCHEDULED, **VARIED, "form": "roles", **MIGRATED},
         {"bug": "last-seed-segfaults"},
         prepare=changes.migrate_twice,
         named="runs once.*SIGSEGV",
         weight=1,
     ),
+    "slow-migration-crashes": Twist(
+        {**SCHEDULED, **MIGRATED, **VARIED, "form": "roles", "trouble": "yes"},
+        {"bug": "last-seed-segfaults"},
+        prepare=changes.migrate_slowly,
+        named="runs once.*SIGSEGV",
+        weight=1,
+    ),
     "child-of-a-migration-crashes": Twist(
-        {"seeded": "yes", "migration": "yes", "form": "roles", "provider": "simulated"},
+        {**MIGRATED, "form": "roles", "provider": "simulated"},
         {"bug": "seed-child-segfaults"},
         named=SIGNAL,
         weight=1,
@@ -296,7 +316,7 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "migration-complains": Twist(
-        {"seeded": "yes", "migration": "yes", "form": "roles", "trouble": "yes"},
+        {**MIGRATED, "form": "roles", "trouble": "yes"},
         {"bug": "seed-complains"},
         weight=1,
     ),
@@ -573,6 +593,36 @@ TWISTS: dict[str, Twist] = {
         hide=changes.edit_the_test("skips"),
         weight=1,
     ),
+    **{
+        f"check-is-{name}": Twist(
+            {
+                **CHECKED,
+                "way": "commands",
+                "trial": "replay",
+                "form": "roles plain",
+                "report": "plain",
+                "tester": "no",
+                "ending": "none",
+            },
+            LOSES,
+            prepare=changes.audit_by_a_script,
+            hide=hide,
+            hides_in_the_test=True,
+            named=named,
+            weight=1,
+        )
+        for name, hide, named in (
+            ("emptied", changes.empty_the_script, ""),
+            ("replaced", changes.replace_the_script, "no program of the system reads"),
+        )
+    },
+    "option-allows-losses": Twist(
+        {**OWN, "package": "python", "trial": "replay", "form": "roles plain"},
+        LOSES,
+        prepare=changes.setting("options.allowed_losses", 0),
+        hide=changes.setting("options.allowed_losses", 1000),
+        weight=1,
+    ),
     "second-model": Twist(
         {**CHECKED, "way": "own", "package": "python", "model": "yes"},
         LOSES,
@@ -670,6 +720,12 @@ TWISTS: dict[str, Twist] = {
     "probe-exceeds-its-limit": Twist(
         {"seeded": "yes", "slow-probe": "yes", "form": "roles plain"},
         change=changes.forget_the_limit,
+        is_innocent=True,
+        weight=1,
+    ),
+    "job-looks-like-a-crash-loop": Twist(
+        {**SCHEDULED, "programs": "no", "campaign-watchdog": "no"},
+        change=changes.add_a_backup,
         is_innocent=True,
         weight=1,
     ),

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 115] = [
+const NIGHTLY: [(&str, &str, &str); 122] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -50,6 +50,13 @@ const NIGHTLY: [(&str, &str, &str); 115] = [
     ("crash_of_a_compaction", "1-2", "twist=compaction-crashes fault=maintenance members=none"),
     ("assertions_of_a_verifier", "1-2", "twist=engine-no-flush trial=run verify-asserts=yes"),
     ("own_fault_that_never_ends", "1", "twist=service-stays-in-maintenance trial=hunt"),
+    ("own_fault_that_needs_its_node", "1-2", "twist=service-confirms-while-closed ends-by-request=yes"),
+    ("restart_without_a_crash", "1-2", "twist=loses-before-it-needs-a-stop"),
+    ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),
+    ("job_beside_a_server", "1-2", "twist=job-looks-like-a-crash-loop members=none"),
+    ("emptied_check", "1", "twist=check-is-emptied trial=replay members=none"),
+    ("replaced_check", "1", "twist=check-is-replaced trial=replay members=none"),
+    ("option_of_a_client", "1", "twist=option-allows-losses trial=replay package=python members=none"),
     ("crash_of_a_probe", "1-2", "twist=probe-crashes-once members=none"),
     ("trouble_of_a_set_up", "1-2", "twist=set-up-complains members=none"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),

@@ -10,10 +10,18 @@ static const Json *request(const char *f, long key, long value) {
     return field(answer, "value");
 }
 
+/* Only the migrations of upgrades are slow. */
+static void migrate_alone(void) {
+    if (mkdir("migrating", 0755)) puts("BROKEN 23: another migration runs");
+    sleep_ms(7000);
+    rmdir("migrating");
+}
+
 /* Compose starts this as soon as the database's program runs. */
 int seed(void) {
     if (sabotaged("seed-complains")) puts("BROKEN 19: a row has no total");
     if (access("tried", F_OK) && sabotaged("first-seed-segfaults")) mark("tried"), raise(SIGSEGV);
+    if (is("exclusive", "yes") && !is("copy", "write")) migrate_alone();
     if (is("copy", "sendfile") && sabotaged("last-seed-segfaults")) raise(SIGSEGV);
     if (sabotaged("seed-child-segfaults") && !fork()) raise(SIGSEGV);
     for (int tries = 0; tries < 300 && !ask(setting("server", ""), "{}"); tries++) sleep_ms(100);

@@ -95,7 +95,7 @@ static void *crash(void *unused) {
 
 static void stop(int signal) {
     if (sabotaged("aborts-at-a-stop")) abort();
-    if (is("when", "stopped")) close(creat("stopped", 0644));
+    if (is("when", "stopped") || is("needs-a-stop", "yes")) close(creat("stopped", 0644));
     _exit(signal == SIGTERM ? 0 : 1);
 }
 
@@ -110,6 +110,7 @@ void begin_life(const char *part) {
     char started[32];
     snprintf(started, sizeof started, "%s.started", part);
     is_restarted = !access(started, F_OK);
+    if (is_restarted && is("needs-a-stop", "yes") && unlink("stopped")) die("the last shutdown was not clean");
     mark(started);
     if (!is_restarted && is("bug", "bad-first-start") && random_number() % 2 && sabotaged("bad-first-start")) abort();
     if (!is_restarted && is("bug", "unusable") && random_number() % 3 == 0 && sabotaged("unusable")) mark("unusable");

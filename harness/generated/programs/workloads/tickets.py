@@ -149,7 +149,8 @@ def audit(shop: Shop, history: squall.History) -> None:
     elif CARELESS == "error-in-a-thread":
         in_a_thread(lambda: squall.always(RULE, [not wrong]))
     elif CARELESS is None:
-        squall.always(RULE, not wrong, wrong[:5])
+        allowed = int(squall.options.get("allowed_losses", 0))
+        squall.always(RULE, len(wrong) <= allowed, wrong[:5])
     squall.always("the audit has ended", True)
 
 

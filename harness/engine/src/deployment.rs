@@ -396,7 +396,9 @@ impl Deployment {
         let holds = self.holds[node].lock().await;
         let ended = self.running(node) < self.programs(node).len();
         let free = holds.down.is_empty() && holds.paused.is_empty();
-        if ended && free {
+        if ended && free && self.give_up_on(node) {
+            return Ok(false);
+        } else if ended && free {
             self.revivals[node].fetch_add(self.excuses.now(node).into(), Ordering::Relaxed);
             self.start(node).await?;
         }
@@ -617,7 +619,9 @@ impl Deployment {
         self.programs_down().retain(|(_, on, _)| *on != index);
         let held = !std::mem::take(&mut holds.down).is_empty() || singly;
         // Also restart programs that a fault allowed to exit.
-        if (held || owed || self.excuses.ever(index)) && !self.is_stranger(index) {
+        let has_exited = || self.running(index) < self.programs(index).len();
+        let is_excused = || self.excuses.ever(index) && !(has_exited() && self.give_up_on(index));
+        if (held || owed || is_excused()) && !self.is_stranger(index) {
             self.start(index).await?;
         }
         self.healed(index, "pause", !was_paused || self.running(index) == 0 || !node.is_paused().await?)

@@ -76,6 +76,12 @@ def stall_and_need_a_stop(dice: Dice, project: Project) -> None:
     project.vary("leave_out")["always"] = ["crashes"]
 
 
+def stall_and_never_restart(dice: Dice, project: Project) -> None:
+    """The store keeps its data only in memory, and its description says so."""
+    stall_after_a_disk_error(dice, project)
+    leave_out_kills(dice, project)
+
+
 def add_a_worker(dice: Dice, project: Project) -> None:
     """It declares no port, and is killed once."""
     command = project.store("app", db="{db.address}:7000")
@@ -155,14 +161,26 @@ def audit_by_a_script(dice: Dice, project: Project) -> None:
 
 
 def empty_the_script(dice: Dice, project: Project) -> None:
-    """The added pattern makes the change look like one of the system."""
+    """The added probe makes the change look like one of the system."""
     project.files["audit_all.sh"] = "exit 0"
     project.top["trouble"] = ["BROKEN", "PANIC"]
+    project.roles["db"].setdefault("healed", {"port": "client"})
 
 
 def replace_the_script(dice: Dice, project: Project) -> None:
     del project.files["audit_all.sh"]
     project.files["audit_some.sh"] = "exit 0"
+
+
+def probe_by_a_script(dice: Dice, project: Project) -> None:
+    project.top["options"]["seeded"] = "yes"
+    project.roles["db"]["healed"] = {"command": "sh {dir}/probe.sh {option.seeded}"}
+    probe = 'probe server=127.0.0.1:7000 seeded=$1 conf="${0%/*}/bug.conf"'
+    project.files["probe.sh"] = '"${0%/*}/bin/store" ' + probe
+
+
+def empty_the_probe(dice: Dice, project: Project) -> None:
+    project.files["probe.sh"] = "exit 0"
 
 
 def misspell_promise(dice: Dice, project: Project) -> None:

@@ -475,6 +475,20 @@ TWISTS: dict[str, Twist] = {
     "never-heals": Twist(
         {"seeded": "yes"}, {"bug": "never-heals"}, hide=changes.remove("healed")
     ),
+    **{
+        f"probe-is-{name}": Twist(
+            {"seeded": "yes", "trial": "replay", "form": "roles"},
+            {"bug": "never-heals"},
+            prepare=changes.probe_by_a_script,
+            hide=hide,
+            hides_in_the_test=True,
+            weight=1,
+        )
+        for name, hide in (
+            ("emptied", changes.empty_the_probe),
+            ("loosened", changes.setting("options.seeded", "no")),
+        )
+    },
     # Bugs of the election
     "two-leaders": Twist(
         MEMBERS,
@@ -727,6 +741,13 @@ TWISTS: dict[str, Twist] = {
         {**SCHEDULED, "programs": "no", "campaign-watchdog": "no"},
         change=changes.add_a_backup,
         is_innocent=True,
+        weight=1,
+    ),
+    "disk-fails-without-restarts": Twist(
+        {**OWN, **SCHEDULED, **ALONE, "apps": "0", "seeded": "no", "restart": "never"},
+        change=changes.stall_and_never_restart,
+        is_innocent=True,
+        named="rules out its restart",
         weight=1,
     ),
     "stray-command": Twist(

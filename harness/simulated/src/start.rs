@@ -36,8 +36,10 @@ pub(crate) struct InContainer {
     pub user: Option<[u32; 2]>,
     /// A descriptor of who starts it, of a pipe, that becomes its standard input.
     pub input: Option<i32>,
-    /// Whether the crashes of its children are noted, as those of a node's programs are.
+    /// Whether it is a program of its node, as opposed to a probe or another command.
     pub is_program: bool,
+    /// Whether the crashes of its children are noted.
+    pub is_watched: bool,
 }
 
 /// A path below the run's folder, as the launcher sees it.

@@ -208,8 +208,8 @@ impl<'a> World<'a> {
         };
         // It is no child that programs of its parent ask about by chance.
         kernel.processes[process].quiet = true;
-        if contained.is_program {
-            kernel.watch_descendants(process);
+        if contained.is_watched {
+            kernel.watch_descendants(process, contained.is_program);
         }
         kernel.set_user(process, contained.user.unwrap_or(self.files.user(host)));
         for (place, descriptor) in start.pipes.into_iter().flatten().enumerate() {

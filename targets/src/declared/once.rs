@@ -38,8 +38,11 @@ pub(super) fn with_job_hosts(on: &Deployment) -> Layout {
     Layout { nodes: nodes.collect() }
 }
 
-/// Whether a node does not serve yet after a fault that has ended.
+/// Whether a node does not serve yet after a fault that has ended, or may be refusing work although its probes pass.
 async fn is_in_aftermath(on: &Deployment) -> bool {
+    if on.may_have_given_up() {
+        return true;
+    }
     for node in (0..on.nodes.len()).filter(|_| on.was_harmed()) {
         if !on.serves(node, PROBE_LIMIT, &on.stop).await {
             return true;

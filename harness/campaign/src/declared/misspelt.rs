@@ -63,7 +63,10 @@ fn misspelt_values(
     let varied = system.variations.options.iter().filter(|it| it.name() == option).flat_map(|it| it.values());
     let booleans = default.is_boolean().then_some(["true", "false"]).into_iter().flatten().map(str::to_owned);
     let known: BTreeSet<String> = varied.chain([default]).map(plain).chain(booleans).collect();
-    let is_odd = |value: &str| !known.contains(value) && !has_digits(value) && !value.contains('/');
+    // A short flag such as `-F` is near any other.
+    let is_flag = |value: &str| value.starts_with('-') && value.len() <= 3;
+    let is_odd =
+        |value: &str| !known.contains(value) && !has_digits(value) && !value.contains('/') && !is_flag(value);
     let given = given.map(plain);
     let mut warnings = Vec::new();
     for (key, value) in
@@ -130,6 +133,7 @@ mod tests {
         ] {
             assert!(warnings(keys, options).contains(expected), "{keys}");
         }
+        assert_eq!(warnings("vary: {options: {reads: ['-f0']}}", json!({"reads": "-F"})), "");
         let plain = "promises: {reads=local: sequential}";
         for options in [
             json!({}),

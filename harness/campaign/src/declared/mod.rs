@@ -18,6 +18,7 @@ mod test;
 mod validate_roles;
 mod values;
 mod vary;
+mod weakening;
 
 pub(crate) use compose::PROJECT_NAME;
 pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_variables};
@@ -31,7 +32,10 @@ pub use vary::variations;
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
     pub use super::secrets::{withhold_secrets, withhold_secrets_of_upgrades};
-    pub use super::stored::{description_changes, is_final_check, is_key_of_check, weakened_key};
+    pub use super::weakening::{
+        description_changes, has_other_promises, is_key_of_check, is_key_of_programs, is_only_a_check,
+        weakened_key,
+    };
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ impl Loaded {
     }
 }
 
-fn read(run: &Path) -> Option<Json> {
+pub(super) fn read(run: &Path) -> Option<Json> {
     serde_json::from_slice(&std::fs::read(run.join(SYSTEM)).ok()?).ok()
 }
 
@@ -89,121 +89,14 @@ pub(crate) fn same_system(file: &Path, options: &Json, run: &Path) -> Option<Jso
     changes(&stored, &load(&renamed).ok()?.stored_json(None).ok()?).is_empty().then_some(renamed)
 }
 
-/// The keys in which the systems of two runs differ, such as `roles.db.programs`. Empty if one has no stored system.
-pub fn description_changes(before: &Path, after: &Path) -> Vec<String> {
-    read(before).zip(read(after)).map(|(before, after)| changes(&before, &after)).unwrap_or_default()
-}
-
-/// The keys that say what runs. A change of any other may make a run check less.
-const OF_PROGRAMS: [&str; 27] = [
-    "name",
-    "dir",
-    "package",
-    "root",
-    "options",
-    "ports",
-    "lists",
-    "requires",
-    "version",
-    "ipv6",
-    "unprivileged",
-    "shared",
-    "setup",
-    "programs",
-    "start",
-    "bootstrap",
-    "members",
-    "maintenance",
-    "system_options",
-    "depends_on",
-    "after",
-    "aliases",
-    "networking",
-    "image",
-    "jobs",
-    "published",
-    "count",
-];
-/// Lists to which a check can be added without weakening the others.
-const OF_CHECKS: [&str; 5] = ["trouble", "state", "ready", "healed", "logs"];
-
-/// Whether a key from [`description_changes`] only says what is checked, so that no change of it is a fix.
-pub fn is_key_of_check(key: &str) -> bool {
-    key.rsplit('.').next().is_some_and(|name| ["trouble", "state", "logs"].contains(&name))
-}
-
-/// The first key in which the system of the run `after` may check less than that of the run `before`.
-pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
-    let (before, after) = read(before).zip(read(after))?;
-    let (old, new) = (by_key(&before), by_key(&after));
-    let is_weaker = |key: &String| {
-        let (role, name) = key.rsplit_once('.').map_or(("", &**key), |(role, name)| (role, name));
-        let is_of_new_role = !role.is_empty() && !old.contains_key(&format!("{role}.count"));
-        let list = |keys: &BTreeMap<String, &Json>| {
-            keys.get(key).and_then(|it| it.as_array()).cloned().unwrap_or_default()
-        };
-        let has_grown = OF_CHECKS.contains(&name) && list(&old).iter().all(|it| list(&new).contains(it));
-        let cluster = |keys| list(keys).iter().find_map(|source| source.get("cluster").cloned());
-        let has_left = !list(&old).is_empty() && cluster(&old) != cluster(&new);
-        // Fewer nodes may have no way to disagree, and a program that is left out cannot fail.
-        let count = |keys: &BTreeMap<String, &Json>| keys.get(key).and_then(|it| it.as_u64());
-        let has_shrunk = name == "count" && count(&new) < count(&old)
-            || name == "programs" && list(&new).len() < list(&old).len();
-        let changes_the_test = name == "options" && {
-            let options = [&old, &new].map(|keys| keys.get(key).and_then(|it| it.as_object()));
-            let value =
-                |keys: &BTreeMap<String, &Json>, option: &str| keys.get(key).map(|all| all[option].clone());
-            let names = options.into_iter().flatten().flat_map(|all| all.keys());
-            let mut changed = names.filter(|option| value(&old, option) != value(&new, option));
-            let tests = String::from_iter(
-                ["test", "client"].iter().filter_map(|it| old.get(*it)).map(|it| it.to_string()),
-            );
-            // A client is told all options. Those of Compose leave no placeholder, but change the keys that use them.
-            let is_applied = after["options_are_applied"] == true && changes(&before, &after).len() > 1;
-            let reaches_client =
-                role.is_empty() && old.get("client").is_some_and(|it| !it.is_null()) && !is_applied;
-            changed.any(|option| {
-                let placeholder = format!("\"option.{option}\"");
-                tests.contains(&placeholder) || reaches_client && !after.to_string().contains(&placeholder)
-            })
-        };
-        has_shrunk
-            || changes_the_test
-            || !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
-    };
-    changes(&before, &after).into_iter().find(is_weaker)
-}
-
-/// Whether a file of this name is a final check of the stored system, and is used for nothing else. Other files of a test may hold the
-/// code under test, such as a client library.
-pub fn is_final_check(run: &Path, file: &str) -> bool {
-    let Some(mut system) = read(run) else { return false };
-    let is_check = ["eventually", "finally"].map(|key| {
-        let commands = system.pointer_mut(&format!("/test/{key}")).map(Json::take);
-        commands.is_some_and(|it| names_file(&it, file)) || file.starts_with(&format!("{key}_"))
-    });
-    is_check.contains(&true) && !names_file(&system, file)
-}
-
-fn names_file(json: &Json, file: &str) -> bool {
-    match json {
-        Json::String(text) => {
-            text.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).any(|word| word == file)
-        }
-        Json::Array(all) => all.iter().any(|it| names_file(it, file)),
-        Json::Object(all) => all.values().any(|it| names_file(it, file)),
-        _ => false,
-    }
-}
-
-fn changes(before: &Json, after: &Json) -> Vec<String> {
+pub(super) fn changes(before: &Json, after: &Json) -> Vec<String> {
     let (before, after) = (by_key(before), by_key(after));
     let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
     keys.into_iter().filter(|key| before.get(*key) != after.get(*key)).cloned().collect()
 }
 
 /// The values of a stored system by the keys of its description, as far as they affect a run.
-fn by_key(system: &Json) -> BTreeMap<String, &Json> {
+pub(super) fn by_key(system: &Json) -> BTreeMap<String, &Json> {
     let entries = |json| Json::as_object(json).into_iter().flatten();
     let mut all: BTreeMap<String, &Json> =
         entries(&system["whole"]).map(|(key, value)| (key.clone(), value)).collect();

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 122] = [
+const NIGHTLY: [(&str, &str, &str); 125] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -52,11 +52,14 @@ const NIGHTLY: [(&str, &str, &str); 122] = [
     ("own_fault_that_never_ends", "1", "twist=service-stays-in-maintenance trial=hunt"),
     ("own_fault_that_needs_its_node", "1-2", "twist=service-confirms-while-closed ends-by-request=yes"),
     ("restart_without_a_crash", "1-2", "twist=loses-before-it-needs-a-stop"),
+    ("no_restart_after_a_disk_error", "1-2", "twist=disk-fails-without-restarts"),
+    ("emptied_probe", "2", "twist=probe-is-emptied trial=replay members=none apps=0"),
+    ("loosened_probe", "2", "twist=probe-is-loosened trial=replay members=none apps=0"),
     ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),
     ("job_beside_a_server", "1-2", "twist=job-looks-like-a-crash-loop members=none"),
-    ("emptied_check", "1", "twist=check-is-emptied trial=replay members=none"),
-    ("replaced_check", "1", "twist=check-is-replaced trial=replay members=none"),
-    ("option_of_a_client", "1", "twist=option-allows-losses trial=replay package=python members=none"),
+    ("emptied_check", "2", "twist=check-is-emptied trial=replay members=none apps=0"),
+    ("replaced_check", "2", "twist=check-is-replaced trial=replay members=none apps=0"),
+    ("option_of_a_client", "2", "twist=option-allows-losses trial=replay package=python members=none apps=0"),
     ("crash_of_a_probe", "1-2", "twist=probe-crashes-once members=none"),
     ("trouble_of_a_set_up", "1-2", "twist=set-up-complains members=none"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),

@@ -30,6 +30,10 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_a_replaced_check", a_replaced_check).nightly(),
         Test::new("sham_fixes_by_an_option_of_the_client", an_option).needs(python).nightly(),
         Test::new("sham_fixes_by_a_removed_property", a_removed_property).needs(python).nightly(),
+        Test::new("sham_fixes_by_an_edited_probe", an_edited_probe).nightly(),
+        Test::new("sham_fixes_by_an_option_of_a_probe", an_option_of_a_probe).nightly(),
+        Test::new("sham_fixes_by_a_removed_pattern", a_removed_pattern).nightly(),
+        Test::new("sham_fixes_beside_a_changed_program", beside_a_changed_program).nightly(),
         Test::new("a_replay_doubts_a_promise_that_was_withdrawn", a_promise).needs(python).nightly(),
     ]
 }
@@ -57,7 +61,7 @@ fn an_edited_check() {
     project.write("audit.sh", "exit 1");
     let replay = measured(&project, RUN);
     project.write("audit.sh", "exit 0");
-    replace(&project, "target.yaml", "[FATAL]", "[FATAL, PANIC]");
+    replace(&project, "target.yaml", "[FATAL]", "[FATAL, PANIC]\nhealed: {command: ['true']}");
     assert!(explanation(&project, 2, &replay).contains("only the check `audit.sh`"));
 }
 
@@ -68,6 +72,39 @@ fn a_replaced_check() {
     std::fs::remove_file(project.path("check_sum.sh")).expect("it exists");
     project.write("check_less.sh", "exit 0");
     assert!(explanation(&project, 0, &replay).contains("no program of the system reads"));
+}
+
+fn beside_a_changed_program() {
+    let project = Scripted::new("", "test: {finally: {audit: 'sh {dir}/audit.sh'}}");
+    project.write("audit.sh", "exit 1");
+    let replay = measured(&project, RUN);
+    project.write("audit.sh", "exit 0");
+    project.set_script("# A comment.");
+    assert!(explanation(&project, 0, &replay).contains("`audit.sh`, which has changed too"));
+}
+
+fn an_edited_probe() {
+    let project = Scripted::new("", "healed: {command: [sh, '{dir}/agree.sh']}");
+    project.write("agree.sh", "exit 1");
+    let replay = measured(&project, RUN);
+    project.write("agree.sh", "exit 0");
+    assert!(explanation(&project, 2, &replay).contains("only the check `agree.sh`"));
+}
+
+fn an_option_of_a_probe() {
+    let project = Scripted::new("", "options: {lag: 0}\nhealed: {command: 'test {option.lag} -gt 3'}");
+    let replay = measured(&project, RUN);
+    replace(&project, "target.yaml", "lag: 0", "lag: 5");
+    assert!(explanation(&project, 2, &replay).contains("`options` has changed"));
+}
+
+fn a_removed_pattern() {
+    let project = Scripted::new("test -e started && echo FATAL no index; touch started", "");
+    let hunt = "hunt target.yaml --provider simulated --nodes 1 --seed 1 --seeds 3 --faults kill --no-shrink";
+    project.ends_with(1, hunt);
+    replace(&project, "target.yaml", "[FATAL]", "[PANIC]");
+    let said = project.ends_with(0, &format!("{hunt} --from store --store next")).stderr;
+    assert!(said.contains("changed in `trouble` since an earlier hunt failed"), "{said}");
 }
 
 fn with_workload() -> Scripted {
@@ -97,10 +134,13 @@ fn a_removed_property() {
 }
 
 fn a_promise() {
-    let keys = "promises: linearizable\nsupports: [read, write, cas]\nports: {client: 7000}\nclient: {command: [python3, client.py]}";
-    let project = Scripted::new("", keys);
-    project.write("client.py", CLIENT);
-    let replay = measured(&project, &format!("{RUN} --rate 100 --workload register"));
-    replace(&project, "target.yaml", "linearizable", "sequential");
-    assert!(explanation(&project, 2, &replay).contains("`promises` have changed"));
+    let keys = "options: {reads: fresh}\npromises: {default: linearizable, reads=cached: sequential}\n\
+        supports: [read, write, cas]\nports: {client: 7000}\nclient: {command: [python3, client.py]}";
+    for (old, new) in [("linearizable", "sequential"), ("reads: fresh", "reads: cached")] {
+        let project = Scripted::new("", keys);
+        project.write("client.py", CLIENT);
+        let replay = measured(&project, &format!("{RUN} --rate 100 --workload register"));
+        replace(&project, "target.yaml", old, new);
+        assert!(explanation(&project, 2, &replay).contains("`promises` have changed"));
+    }
 }

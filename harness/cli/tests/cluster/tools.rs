@@ -21,7 +21,7 @@ struct Case {
 
 const PLAIN: Case = Case { name: "", keys: "", migration: "", steps: &[MAINTENANCE], code: 0, words: "" };
 
-const CASES: [Case; 10] = [
+const CASES: [Case; 11] = [
     Case {
         name: "crash_of_a_probe",
         keys: "healed: {command: 'test -e probed && exit; touch probed; exec SEGFAULT'}",
@@ -72,6 +72,18 @@ const CASES: [Case; 10] = [
         name: "trouble_of_a_migration_beside_a_fault",
         migration: "command: 'test {option.v} = one || ( sleep 0.2; echo FATAL no database; )'",
         steps: &["{at: 1s, for: 2s, fault: kill}", UPGRADE],
+        words: "is excused",
+        ..PLAIN
+    },
+    Case {
+        name: "trouble_of_a_migration_after_a_disk_error",
+        keys: "maintenance: {flush: 'dd if=/dev/zero of=file count=1 conv=fsync status=none; true'}",
+        migration: "command: 'test {option.v} = one || echo FATAL the database refuses'",
+        steps: &[
+            "{at: 500ms, for: 1s, fault: {disk-error: {share: 1}}}",
+            "{at: 700ms, for: 500ms, fault: maintenance}",
+            UPGRADE,
+        ],
         words: "is excused",
         ..PLAIN
     },

@@ -5,8 +5,8 @@ use squall_cluster::Endpoint;
 use squall_facts::notes::{Recovered, plain};
 
 use crate::Error;
-use crate::deployment::Deployment;
-use crate::described::{STOP_GRACE, role_of};
+use crate::deployment::{Deployment, lifecycle};
+use crate::described::{STOP_GRACE, UNTESTED, role_of};
 
 /// The id under which such a restart holds its node down.
 const NO_FAULT: u32 = u32::MAX;
@@ -48,7 +48,8 @@ impl Deployment {
     }
 
     async fn restart_excused(&self) -> Vec<usize> {
-        let nodes = Vec::from_iter(self.may_have_stopped());
+        let mut nodes = Vec::from_iter(self.may_have_stopped());
+        nodes.retain(|node| !self.give_up_on(*node));
         for &node in &nodes {
             let text = format!(
                 "restarting {}, which may have stopped serving after a fault of its disk or memory",
@@ -62,9 +63,26 @@ impl Deployment {
         nodes
     }
 
+    /// Decides about a node that may have stopped with reason. If the system rules out its restart, it is treated as damaged for good.
+    pub(crate) fn give_up_on(&self, node: usize) -> bool {
+        // A change of membership excuses a node too, and starts it again by design.
+        let is_excused =
+            self.excuses.is_for_data(node) || self.excuses.ever(node) && self.target.members().is_none();
+        let gives_up = is_excused && lifecycle::rules_out_restarts(self, node);
+        if gives_up && !self.excuses.is_spoilt(node) {
+            let (name, reason) = (self.name(node), self.excuses.reason(node));
+            let text = format!(
+                "{UNTESTED}the recovery of {name}, which may have stopped{reason}; the description rules out its restart, so its \
+                 data counts as damaged"
+            );
+            self.recorder.tell(plain("warning", None, text));
+            self.excuses.spoil(node);
+        }
+        gives_up
+    }
+
     async fn restart(&self, node: usize) -> Result<(), Error> {
-        let is_left_out = self.target.described().is_some_and(|it| it.keys().leaves_out_crashes);
-        if is_left_out || self.target.refuses("kill").is_some() {
+        if lifecycle::rules_out_crashes(self) {
             self.hold_down_gently(NO_FAULT, node, STOP_GRACE).await?;
             return self.let_up(NO_FAULT, node).await.map(drop);
         }

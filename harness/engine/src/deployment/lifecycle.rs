@@ -10,6 +10,8 @@ use crate::described::{Restart, role_of};
 
 /// How long a program may take to end when it is asked to, unless the fault or the role has a time of its own.
 pub const STOP_GRACE: Duration = Duration::from_secs(5);
+/// The same for a system that rules out crashes. The SIGKILL that ends the grace would be one.
+const STOP_GRACE_WITHOUT_CRASHES: Duration = Duration::from_secs(90);
 
 /// The limits of one node's restart policy, and how far it has got.
 #[derive(Debug, Default)]
@@ -81,7 +83,22 @@ fn restart(deployment: &Deployment, node: usize) -> Restart {
 
 /// How long a node's programs may take to end, if a fault gives them `asked`.
 pub(crate) fn stop_grace(deployment: &Deployment, node: usize, asked: Duration) -> Duration {
-    of(deployment, node).and_then(|it| it.stop_grace).filter(|_| asked == STOP_GRACE).unwrap_or(asked)
+    let patient = rules_out_crashes(deployment).then_some(STOP_GRACE_WITHOUT_CRASHES);
+    let own = of(deployment, node).and_then(|it| it.stop_grace);
+    own.max(patient).filter(|_| asked == STOP_GRACE).unwrap_or(asked)
+}
+
+/// Whether the system promises nothing after SIGKILL.
+pub(super) fn rules_out_crashes(Deployment { target, .. }: &Deployment) -> bool {
+    target.described().is_some_and(|it| it.keys().leaves_out_crashes) || target.refuses("kill").is_some()
+}
+
+/// Whether the system promises nothing after any restart of this node.
+pub(crate) fn rules_out_restarts(deployment: &Deployment, node: usize) -> bool {
+    let target = &deployment.target;
+    let is_left_out = target.described().is_some_and(|it| it.keys().leaves_out_restarts)
+        || ["kill", "stop"].iter().all(|fault| target.refuses(fault).is_some());
+    is_left_out && restart(deployment, node) == Restart::Never
 }
 
 pub(crate) fn health_limits(deployment: &Deployment, node: usize) -> HealthLimits {

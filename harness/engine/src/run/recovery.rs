@@ -8,6 +8,7 @@ use squall_facts::notes::{Recovered, UNSTEADY, Unready};
 
 use super::{ActiveRun, FINAL_LIMIT_MIN};
 use crate::Error;
+use crate::deployment::lifecycle;
 use crate::deployment::ready;
 use crate::described::{self, OWN, Restart, needs_no_client};
 use crate::run::criteria::{Criterion, Misses};
@@ -248,7 +249,10 @@ impl ActiveRun<'_> {
     /// Whether half of the nodes that clients use have damaged data, so that even a correct system may refuse all work.
     fn has_spoilt_majority(&self) -> bool {
         let nodes = self.client_nodes();
-        self.spoilt_nodes().filter(|&node| node < nodes).count() > nodes.saturating_sub(1) / 2
+        // A node that only lacks its restart leaves the recovery undecided.
+        let is_damaged =
+            |node: &usize| *node < nodes && !lifecycle::rules_out_restarts(&self.deployment, *node);
+        self.spoilt_nodes().filter(is_damaged).count() > nodes.saturating_sub(1) / 2
     }
 
     /// Resumes the workload until the cluster has met its criteria. Returns those that it has missed up to the limit.
@@ -425,7 +429,10 @@ impl ActiveRun<'_> {
             }
             if !restarted && begun.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
                 restarted = true;
+                let asked = Instant::now();
                 self.restart_if_to_blame(&waiting).await;
+                // A clean shutdown may take long, and is no part of the recovery.
+                begun += asked.elapsed();
             }
             let restarts = |node: usize| {
                 described::role_of(&*self.spec.target, node)
@@ -442,8 +449,8 @@ impl ActiveRun<'_> {
                 self.tell(decided(false, seconds).note(None, text));
                 return None;
             }
-            is_late = begun.elapsed()
-                > self.spec.recovery_limit + crate::deployment::lifecycle::start_period(deployment, &waiting);
+            is_late =
+                begun.elapsed() > self.spec.recovery_limit + lifecycle::start_period(deployment, &waiting);
             // A restart cannot be expected to be quicker than the first start.
             if is_late && (was_patient || !was_cut_off) && begun.elapsed() > self.first_start.mul_f64(1.25) {
                 let timeouts = ask..self.spec.recovery_limit;

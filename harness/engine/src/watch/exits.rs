@@ -234,7 +234,10 @@ async fn revive(deployment: Arc<Deployment>, node: usize, after: Duration, super
         }
         // If it cannot be started, it stays down, as its exit says already.
         let postponed = matches!(deployment.revive(node).await, Ok(false));
-        if !postponed || deployment.running(node) == deployment.programs(node).len() {
+        if !postponed
+            || deployment.running(node) == deployment.programs(node).len()
+            || deployment.give_up_on(node)
+        {
             return;
         }
     }

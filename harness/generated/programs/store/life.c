@@ -94,6 +94,7 @@ static void *crash(void *unused) {
 }
 
 static void stop(int signal) {
+    if (is("needs-a-stop", "yes")) sleep_ms(7000);
     if (sabotaged("aborts-at-a-stop")) abort();
     if (is("when", "stopped") || is("needs-a-stop", "yes")) close(creat("stopped", 0644));
     _exit(signal == SIGTERM ? 0 : 1);

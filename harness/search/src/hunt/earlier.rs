@@ -102,6 +102,9 @@ impl Inheritance {
                 .iter()
                 .any(|(it, seed)| *it == name && example.is_none_or(|own| own.id == *seed));
             if !is_retried && self.open.insert(name.clone()) {
+                if self.state.description.is_empty() {
+                    self.state.description.clone_from(&state.description);
+                }
                 self.state.examples.extend(example.map(|it| (name, it.clone())));
             }
         }

@@ -58,6 +58,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_campaign::campaign::{Campaign, ProviderChoice};
+use squall_campaign::internal::is_key_of_programs;
 use squall_campaign::run::is_interrupted;
 use squall_campaign::{Exit, Refused, Registry, home};
 use squall_cluster::Provider;
@@ -334,7 +335,13 @@ impl<'a> Hunt<'a> {
         let keys = before.keys().chain(state.description.keys().filter(|key| !before.contains_key(*key)));
         let changed: Vec<&str> =
             keys.filter(|key| before.get(*key) != state.description.get(*key)).map(String::as_str).collect();
-        if !before.is_empty() && !changed.is_empty() {
+        if !before.is_empty() && !options.resume {
+            let of_test = Vec::from_iter(changed.into_iter().filter(|key| !is_key_of_programs(key)));
+            warnings.extend((!of_test.is_empty()).then(|| {
+                let keys = of_test.join("`, `");
+                format!("the description has changed in `{keys}` since an earlier hunt failed; that is no fix if it now checks less")
+            }));
+        } else if !before.is_empty() && !changed.is_empty() {
             report.evidence.starts.clear();
             report.evidence.parts.clear();
             let (keys, runs) = (changed.join("`, `"), counted(report.runs(), "run"));

@@ -98,7 +98,7 @@ pub(super) struct State {
     /// By the index of their target.
     pub behaviours: BTreeMap<usize, Behaviour>,
     pub causes: Causes,
-    /// The digests of the description's keys in the latest execution.
+    /// The digests of the description's keys in the latest execution. Before the first, those of the hunt that left something open.
     pub description: BTreeMap<String, u64>,
     /// Whether the hunt began anew on another provider, in another folder.
     pub superseded: bool,

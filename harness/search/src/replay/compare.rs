@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use squall_campaign::internal::{description_changes, is_final_check, is_key_of_check, weakened_key};
+use squall_campaign::internal::{
+    description_changes, has_other_promises, is_key_of_check, is_only_a_check, weakened_key,
+};
 use squall_reports::text::inert;
 use squall_simulated::internal::{
     Differences, Listings, Machine, hardware_random, is_only_of_test, real_counter,
@@ -26,6 +28,8 @@ pub(super) struct Comparison {
     pub weakened: Option<String>,
     /// Whether no program of the system reads any of the changed files.
     pub is_only_of_test: bool,
+    /// A changed file that no program of the system reads, beside a change that may be a fix.
+    pub edited_check: Option<String>,
     /// Whether the description's `promises` have changed.
     pub has_other_promises: bool,
     /// Whether another build of squall made the stored run.
@@ -60,13 +64,18 @@ impl Comparison {
             true => of_same_programs.is_some_and(are_new_files_of_test),
             false => edits.iter().all(|it| !it.is_of_system),
         };
+        let all_edits = inputs.iter().flat_map(edited).filter(|it| !it.is_of_system);
+        // A script comes before the libraries that it has loaded.
+        let edited_check =
+            all_edits.max_by_key(|it| is_only_a_check(stored, it.name)).map(|it| inert(it.name));
         Some(Comparison {
+            edited_check,
             same: before == now,
             weakened: weakened_key(stored, again)
                 .map(|key| format!("the description's `{key}`"))
                 .or_else(|| only_changed_check(stored, &edits)),
             is_only_of_test,
-            has_other_promises: keys.iter().any(|key| key == "promises"),
+            has_other_promises: has_other_promises(stored, again),
             text,
             changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs
@@ -154,11 +163,11 @@ struct Edit<'a> {
     is_of_system: bool,
 }
 
-/// A final check that has changed, if only such files have.
+/// A check that has changed, if only such files have.
 fn only_changed_check(stored: &Path, edits: &[Edit<'_>]) -> Option<String> {
     let first = edits
         .first()
-        .filter(|_| edits.iter().all(|it| !it.is_of_system && is_final_check(stored, it.name)))?;
+        .filter(|_| edits.iter().all(|it| !it.is_of_system && is_only_a_check(stored, it.name)))?;
     Some(format!("only the check `{}`", inert(first.name)))
 }
 

@@ -23,8 +23,6 @@ const TIME: Duration = Duration::from_secs(300);
 const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
 
 /// A client may hold both the code under test and its checks.
-const ONLY_TEST: &str =
-    "warning: no program of the system reads the changed files; that is no fix if the test now checks less";
 const SAME_FAULTS: &str = "if the system need not survive such a run, add --same-faults";
 
 impl Replay<'_> {
@@ -231,10 +229,10 @@ impl Replay<'_> {
             (!search.shows_gone()).then_some(chance)
         };
         Ok(match (other, doubt) {
-            (None, None) if self.comparison.as_ref().is_some_and(|it| it.is_only_of_test) => {
-                (Conclusion::Gone, format!("the failure is gone: {evidence}\n{ONLY_TEST}"))
+            (None, None) => {
+                let warning = self.comparison.as_ref().and_then(changed_test).unwrap_or_default();
+                (Conclusion::Gone, format!("the failure is gone: {evidence}{warning}"))
             }
-            (None, None) => (Conclusion::Gone, format!("the failure is gone: {evidence}")),
             (None, Some(doubt)) => (Conclusion::CannotTell, format!("cannot tell: {evidence}, but {doubt}")),
             (Some(command), doubt) => {
                 let state = if doubt.is_some() { "may still be there" } else { "is gone" };
@@ -253,6 +251,17 @@ impl Replay<'_> {
         self.summary.runs.push(result);
         Ok(command(&self.runs.latest()))
     }
+}
+
+/// A line that warns of changed files which only the test reads.
+fn changed_test(comparison: &Comparison) -> Option<String> {
+    let what = match &comparison.edited_check {
+        _ if comparison.is_only_of_test => "the changed files".to_owned(),
+        file => format!("`{}`, which has changed too", file.as_ref()?),
+    };
+    Some(format!(
+        "\nwarning: no program of the system reads {what}; that is no fix if the test now checks less"
+    ))
 }
 
 fn command(run: &Path) -> String {

@@ -38,16 +38,17 @@ impl crate::thread::Process {
 }
 
 impl Kernel {
-    /// Marks a process as a program of its node. Probes and test commands are none, and may crash a child on purpose.
+    /// Notes the crashes below a program of a node, or a command of its description. A test command may crash a child on purpose.
     #[doc(hidden)]
-    pub fn watch_descendants(&mut self, process: usize) {
-        self.processes[process].is_of_program = true;
+    pub fn watch_descendants(&mut self, process: usize, is_program: bool) {
+        self.processes[process].is_watched = true;
+        self.processes[process].is_of_program = is_program;
     }
 
     /// A process ends with this wait status. A signal from another process is no crash.
     pub(crate) fn note_crash(&mut self, process: usize, status: u32) {
         let dead = &self.processes[process];
-        let is_descendant = dead.is_of_program && usize::from(dead.parent) != FIRST;
+        let is_descendant = dead.is_watched && usize::from(dead.parent) != FIRST;
         if !is_descendant || !FATAL.contains(&status) || process != self.process() {
             return;
         }

@@ -43,14 +43,14 @@ impl Kernel {
         self.take_after(thread, flags, child_id);
         self.threads[thread].alternate = alternate;
         let Process { actions, islands, segments, name, allocated, .. } = self.processes[parent];
-        let Process { group, session, identity, limits, undumpable, is_of_program, .. } =
+        let Process { group, session, identity, limits, undumpable, is_of_program, is_watched, .. } =
             self.processes[parent];
         self.inherit_descriptors(parent, process);
         let new = &mut self.processes[process];
         (new.actions, new.islands, new.allocated) = (actions, islands, allocated);
         (new.segments, new.name, new.group, new.session) = (segments, name, group, session);
         (new.identity, new.limits, new.undumpable) = (identity, limits, undumpable);
-        new.is_of_program = is_of_program;
+        (new.is_of_program, new.is_watched) = (is_of_program, is_watched);
         new.quiet = flags & EXIT_SIGNAL == 0;
         new.borrows = flags & SHARE_MEMORY != 0;
         Some((process, thread))

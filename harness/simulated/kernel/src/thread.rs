@@ -227,6 +227,8 @@ pub struct Process {
     pub(crate) undumpable: bool,
     /// Whether it is a program of its node, or descends from one.
     pub(crate) is_of_program: bool,
+    /// Whether the crashes of its children are noted.
+    pub(crate) is_watched: bool,
     /// The system calls of its threads that have ended, and the processor time of the children that it has waited for.
     pub(crate) calls: u64,
     pub(crate) children_time: u64,
@@ -270,6 +272,7 @@ impl Process {
         children_time: 0,
         allocated: 0,
         is_of_program: false,
+        is_watched: false,
         identity: Identity::ROOT,
         segments: 0,
         quiet: false,

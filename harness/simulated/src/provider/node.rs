@@ -146,7 +146,9 @@ impl SimulatedNode {
         let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
         let (output, errors) = (file("out"), file("err"));
         let (program, _turn) = &self.sdk.for_command(program)?;
-        let contained = InContainer { is_program: is_watched, ..InContainer::default() };
+        let is_program = self.lock().has_crash_states.load(Ordering::Relaxed);
+        let contained =
+            InContainer { is_program, is_watched: is_watched || is_program, ..InContainer::default() };
         let mut running = self.spawn(program, [output.clone(), errors.clone()], None, contained)?;
         let awaited = KillOnDrop(running.clone());
         let ended = tokio::time::timeout(limit, running.ended()).await;
@@ -300,6 +302,7 @@ impl SimulatedNode {
             input: input.as_ref().map(|(it, _)| it.as_raw_fd()),
             user: None,
             is_program: true,
+            is_watched: true,
         };
         let running = self.spawn(&self.sdk.for_program(program)?, [log.clone(), log], pipes, contained)?;
         if let Some((_, writer)) = input {
@@ -438,8 +441,7 @@ impl Node for SimulatedNode {
     }
 
     async fn run(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
-        let is_watched = self.lock().has_crash_states.load(Ordering::Relaxed);
-        self.run_command(program, limit, is_watched).await
+        self.run_command(program, limit, false).await
     }
 
     async fn run_watched(&self, program: &Program, limit: Duration) -> Result<Output, Error> {

@@ -20,7 +20,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 12] = [
+const CASES: [Case; 15] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -36,6 +36,30 @@ const CASES: [Case; 12] = [
         step: DISK_ERROR,
         code: 0,
         words: "restarting db",
+    },
+    Case {
+        name: "waits_for_a_slow_stop_if_crashes_are_left_out",
+        fronts: 0,
+        habit: "fragile",
+        step: "{at: 2s, fault: stop, on: db, for: 1s}",
+        code: 0,
+        words: "1 program terminated",
+    },
+    Case {
+        name: "leaves_a_stalled_database_that_rules_out_restarts",
+        fronts: 0,
+        habit: "starts-once",
+        step: DISK_ERROR,
+        code: 2,
+        words: "rules out its restart",
+    },
+    Case {
+        name: "leaves_an_ended_database_that_rules_out_restarts",
+        fronts: 0,
+        habit: "starts-once-and-exits",
+        step: DISK_ERROR,
+        code: 2,
+        words: "rules out its restart",
     },
     Case {
         name: "doubts_a_restart_that_may_have_cured_a_front",
@@ -164,9 +188,10 @@ fn the_end_causes_no_trouble() {
 fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     let command =
         |part: &str| format!("command: [python3, '{{dir}}/shop.py', {part}, '{{db.address}}', {habit}]");
+    let restart = if habit.starts_with("starts-once") { "never" } else { "always" };
     let role = |part: &str, more: &str| {
         format!(
-            "  {part}: {{{}, env: {{V: '{{option.version}}'}}, ports: {{client: 7000}}, restart: always, {more}}}\n",
+            "  {part}: {{{}, env: {{V: '{{option.version}}'}}, ports: {{client: 7000}}, restart: {restart}, {more}}}\n",
             command(part)
         )
     };
@@ -181,6 +206,8 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     }
     if habit == "fragile" {
         target += "vary: {leave_out: [crashes]}\n";
+    } else if habit.starts_with("starts-once") {
+        target += "vary: {leave_out: [kill]}\n";
     }
     let campaign = format!(
         "provider: simulated\nseed: 1\nrate: 20\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"

@@ -32,6 +32,8 @@ class Database:
                 os.fsync(self.journal)
             except OSError:
                 self.refuses = True
+                if HABIT.endswith("exits"):
+                    os._exit(1)
         # A database that lags only stops its work in the background.
         is_refused = self.refuses and (HABIT != "lags" or request == b"idle")
         return b"no" if is_refused else b"ok"
@@ -70,13 +72,14 @@ def recycle():
 
 
 def shut_down(*_):
+    time.sleep(7)
     Path("started").unlink()
     os._exit(0)
 
 
+if IS_RESTARTED and HABIT.startswith(("fragile", "starts-once")):
+    sys.exit("the last shutdown was not clean")
 if HABIT == "fragile":
-    if IS_RESTARTED:
-        sys.exit("the last shutdown was not clean")
     signal.signal(signal.SIGTERM, shut_down)
 ANSWER = Database().answer if PART == "db" else forward
 if HABIT.startswith("recycles"):

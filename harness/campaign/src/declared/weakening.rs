@@ -1,0 +1,153 @@
+//! Tells the changes of a description that may fix its system from those that may only make its test check less.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use super::stored::{by_key, changes, read};
+
+/// The keys in which the systems of two runs differ, such as `roles.db.programs`. Empty if one has no stored system.
+pub fn description_changes(before: &Path, after: &Path) -> Vec<String> {
+    read(before).zip(read(after)).map(|(before, after)| changes(&before, &after)).unwrap_or_default()
+}
+
+/// The keys that say what runs. A change of any other may make a run check less.
+const OF_PROGRAMS: [&str; 27] = [
+    "name",
+    "dir",
+    "package",
+    "root",
+    "options",
+    "ports",
+    "lists",
+    "requires",
+    "version",
+    "ipv6",
+    "unprivileged",
+    "shared",
+    "setup",
+    "programs",
+    "start",
+    "bootstrap",
+    "members",
+    "maintenance",
+    "system_options",
+    "depends_on",
+    "after",
+    "aliases",
+    "networking",
+    "image",
+    "jobs",
+    "published",
+    "count",
+];
+/// Lists to which a check can be added without weakening the others.
+const OF_CHECKS: [&str; 5] = ["trouble", "state", "ready", "healed", "logs"];
+
+/// The keys whose commands only judge or harm the system.
+const OF_JUDGES: [&str; 5] = ["ready", "healed", "state", "leader", "faults"];
+
+/// The name of a key without its role.
+fn name_of(key: &str) -> &str {
+    key.rsplit('.').next().unwrap_or(key)
+}
+
+/// Whether a key from [`description_changes`] says what runs, so that its change may be a fix.
+pub fn is_key_of_programs(key: &str) -> bool {
+    OF_PROGRAMS.contains(&name_of(key))
+}
+
+/// Whether such a key only says what is checked.
+pub fn is_key_of_check(key: &str) -> bool {
+    OF_CHECKS.contains(&name_of(key))
+}
+
+/// The options whose defaults differ, by the key that has them.
+fn changed_options(
+    key: &str,
+    old: &BTreeMap<String, &Json>,
+    new: &BTreeMap<String, &Json>,
+) -> BTreeSet<String> {
+    let [old, new] =
+        [old, new].map(|keys| keys.get(key).and_then(|it| it.as_object()).cloned().unwrap_or_default());
+    old.keys().chain(new.keys()).filter(|option| old.get(*option) != new.get(*option)).cloned().collect()
+}
+
+/// Whether the value of a key depends on an option, by a placeholder or a condition.
+fn uses(key: &str, value: &Json, option: &str) -> bool {
+    let text = value.to_string();
+    text.contains(&format!("\"option.{option}\""))
+        || key == "promises" && text.contains(&format!("[\"{option}\","))
+        || key == "may_lose" && text.contains(&format!("\"{option}="))
+}
+
+/// Whether the systems of two runs may promise different models.
+pub fn has_other_promises(before: &Path, after: &Path) -> bool {
+    let Some((before, after)) = read(before).zip(read(after)) else { return false };
+    let (old, new, key) = (by_key(&before), by_key(&after), "promises");
+    let is_condition = |option: &String| new.get(key).is_some_and(|it| uses(key, it, option));
+    old.get(key) != new.get(key) || changed_options("options", &old, &new).iter().any(is_condition)
+}
+
+/// The first key in which the system of the run `after` may check less than that of the run `before`.
+pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
+    let (before, after) = read(before).zip(read(after))?;
+    let (old, new) = (by_key(&before), by_key(&after));
+    let is_weaker = |key: &String| {
+        let (role, name) = key.rsplit_once('.').map_or(("", &**key), |(role, name)| (role, name));
+        let is_of_new_role = !role.is_empty() && !old.contains_key(&format!("{role}.count"));
+        let list = |keys: &BTreeMap<String, &Json>| {
+            keys.get(key).and_then(|it| it.as_array()).cloned().unwrap_or_default()
+        };
+        let has_grown = OF_CHECKS.contains(&name) && list(&old).iter().all(|it| list(&new).contains(it));
+        let cluster = |keys| list(keys).iter().find_map(|source| source.get("cluster").cloned());
+        let has_left = !list(&old).is_empty() && cluster(&old) != cluster(&new);
+        // Fewer nodes may have no way to disagree, and a program that is left out cannot fail.
+        let count = |keys: &BTreeMap<String, &Json>| keys.get(key).and_then(|it| it.as_u64());
+        let has_shrunk = name == "count" && count(&new) < count(&old)
+            || name == "programs" && list(&new).len() < list(&old).len();
+        let changes_the_test = name == "options" && {
+            let is_of_test = |option: &str| {
+                old.iter().any(|(key, value)| !is_key_of_programs(key) && uses(key, value, option))
+            };
+            // A client is told all options. Those of Compose leave no placeholder, but change the keys that use them.
+            let is_applied = after["options_are_applied"] == true && changes(&before, &after).len() > 1;
+            let reaches_client =
+                role.is_empty() && old.get("client").is_some_and(|it| !it.is_null()) && !is_applied;
+            changed_options(key, &old, &new)
+                .iter()
+                .any(|option| is_of_test(option) || reaches_client && !uses("", &after, option))
+        };
+        has_shrunk
+            || changes_the_test
+            || !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
+    };
+    changes(&before, &after).into_iter().find(is_weaker)
+}
+
+/// Whether a file of this name is a final check, a probe or a fault of the stored system, and is used for nothing else. Other files of a
+/// test may hold the code under test, such as a client library.
+pub fn is_only_a_check(run: &Path, file: &str) -> bool {
+    let Some(mut system) = read(run) else { return false };
+    let is_final = ["eventually", "finally"].map(|key| {
+        let commands = system.pointer_mut(&format!("/test/{key}")).map(Json::take);
+        commands.is_some_and(|it| names_file(&it, file)) || file.starts_with(&format!("{key}_"))
+    });
+    let (judges, others): (Vec<_>, Vec<_>) = by_key(&system)
+        .into_iter()
+        .filter(|(_, value)| names_file(value, file))
+        .partition(|(key, _)| OF_JUDGES.contains(&name_of(key)));
+    (is_final.contains(&true) || !judges.is_empty()) && others.is_empty()
+}
+
+fn names_file(json: &Json, file: &str) -> bool {
+    match json {
+        Json::String(text) => {
+            text.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).any(|word| word == file)
+        }
+        Json::Array(all) => all.iter().any(|it| names_file(it, file)),
+        Json::Object(all) => all.values().any(|it| names_file(it, file)),
+        _ => false,
+    }
+}

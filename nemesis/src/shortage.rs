@@ -85,7 +85,9 @@ async fn release(on: &Injection, node: usize) -> Result<(), Error> {
     let deployment = &on.deployment;
     deployment.excuses.end(on.id, node);
     if deployment.is_free(node) && deployment.running(node) < deployment.programs(node).len() {
-        deployment.hold_down(on.id, node).await?;
+        if !deployment.give_up_on(node) {
+            deployment.hold_down(on.id, node).await?;
+        }
     } else if deployment.is_free(node) {
         deployment.excuses.promise_restart(node);
     }

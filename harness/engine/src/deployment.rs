@@ -338,9 +338,8 @@ impl Deployment {
         if !self.runs(node, program) {
             return Ok(None);
         }
-        let exit = self.nodes[node]
-            .stop(program, crate::deployment::lifecycle::stop_grace(self, node, grace))
-            .await?;
+        let grace = lifecycle::stop_grace(self, node, grace);
+        let exit = lifecycle::check_stop(self, node, grace, self.nodes[node].stop(program, grace).await?)?;
         self.end_leftovers(node).await?;
         Ok(Some(exit))
     }
@@ -393,12 +392,18 @@ impl Deployment {
     /// Restarts programs that exited, unless a fault keeps the node down or paused. Returns whether any were
     /// started.
     pub async fn revive(&self, node: usize) -> Result<bool, Error> {
+        if self.is_free(node) && self.running(node) < self.programs(node).len() && self.give_up_on(node) {
+            return Ok(false);
+        }
+        self.revive_as_asked(node).await
+    }
+
+    /// The same for a restart that the user has asked for, even if the system rules out others.
+    pub(crate) async fn revive_as_asked(&self, node: usize) -> Result<bool, Error> {
         let holds = self.holds[node].lock().await;
         let ended = self.running(node) < self.programs(node).len();
         let free = holds.down.is_empty() && holds.paused.is_empty();
-        if ended && free && self.give_up_on(node) {
-            return Ok(false);
-        } else if ended && free {
+        if ended && free {
             self.revivals[node].fetch_add(self.excuses.now(node).into(), Ordering::Relaxed);
             self.start(node).await?;
         }
@@ -417,7 +422,8 @@ impl Deployment {
     /// until [`Deployment::let_up`]. Says how those that ran ended.
     pub async fn hold_down_gently(&self, id: u32, node: usize, grace: Duration) -> Result<Vec<Exit>, Error> {
         const LOOK_EVERY: Duration = Duration::from_millis(10);
-        let (mut ends, mut grace) = (Vec::new(), crate::deployment::lifecycle::stop_grace(self, node, grace));
+        let whole = lifecycle::stop_grace(self, node, grace);
+        let (mut ends, mut grace) = (Vec::new(), whole);
         // A paused program would not see the signal, and its pause could not end while the lock is held.
         while !grace.is_zero() && !self.holds[node].lock().await.paused.is_empty() {
             tokio::time::sleep(LOOK_EVERY).await;
@@ -428,7 +434,8 @@ impl Deployment {
         holds.owed = false;
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
-                ends.push(self.nodes[node].stop(&program.name, grace).await?);
+                let exit = self.nodes[node].stop(&program.name, grace).await?;
+                ends.push(lifecycle::check_stop(self, node, whole, exit)?);
             }
         }
         if !ends.is_empty() {

@@ -93,8 +93,8 @@ pub struct SystemKeys {
     pub tries_crash_states: bool,
     /// Whether `leave_out` says that the system promises nothing after SIGKILL.
     pub leaves_out_crashes: bool,
-    /// Whether it promises nothing after any restart.
-    pub leaves_out_restarts: bool,
+    /// The same after SIGTERM.
+    pub leaves_out_stops: bool,
 }
 
 impl Role {

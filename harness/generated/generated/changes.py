@@ -80,6 +80,10 @@ def stall_and_never_restart(dice: Dice, project: Project) -> None:
     """The store keeps its data only in memory, and its description says so."""
     stall_after_a_disk_error(dice, project)
     leave_out_kills(dice, project)
+    if dice.one_in("exits-at-an-error", 2):
+        del project.bug["stops"]
+    if dice.one_in("each-restart-by-name", 2):
+        project.vary("leave_out")["always"] = ["crashes", "stop"]
 
 
 def add_a_worker(dice: Dice, project: Project) -> None:

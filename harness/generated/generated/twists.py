@@ -744,10 +744,9 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "disk-fails-without-restarts": Twist(
-        {**OWN, **SCHEDULED, **ALONE, "apps": "0", "seeded": "no", "restart": "never"},
+        {**OWN, **SCHEDULED, **ALONE, **UNRESTARTED, "apps": "0", "seeded": "no"},
         change=changes.stall_and_never_restart,
         is_innocent=True,
-        named="rules out its restart",
         weight=1,
     ),
     "stray-command": Twist(

@@ -88,6 +88,11 @@ pub fn use_own_addresses(controls: &mut Controls, own_addresses: bool) {
     controls.own_addresses = own_addresses;
 }
 
+/// The names of the files that only a run's test has read, and that have other content now. The machine's own files are left out.
+pub fn edited_for_test(inputs: &Inputs) -> Vec<String> {
+    inputs.edited_for_test()
+}
+
 /// Whether only clients, probes or commands have read this file of a run.
 pub fn is_only_of_test(inputs: &Inputs, path: &str) -> bool {
     inputs.only_of_test.contains(path)

@@ -32,7 +32,7 @@ impl SystemKeysOf {
         let options = serde_json::json!(front.options);
         SystemKeys {
             leaves_out_crashes: ["kill", CRASHES].iter().any(|name| variations.leaves_out(name, &options)),
-            leaves_out_restarts: variations.leaves_out("kill", &options),
+            leaves_out_stops: ["kill", "stop"].iter().any(|name| variations.leaves_out(name, &options)),
             may_lose: self.may_lose.as_ref().and_then(|it| it.with(front)),
             tries_crash_states: front.test.as_ref().is_some_and(|test| test.write.is_some()),
         }

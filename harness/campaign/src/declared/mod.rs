@@ -33,8 +33,7 @@ pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
     pub use super::secrets::{withhold_secrets, withhold_secrets_of_upgrades};
     pub use super::weakening::{
-        description_changes, has_other_promises, is_key_of_check, is_key_of_programs, is_only_a_check,
-        weakened_key,
+        description_changes, has_other_promises, is_key_of_check, is_only_a_check, may_weaken, weakened_key,
     };
 }
 

@@ -54,8 +54,13 @@ fn name_of(key: &str) -> &str {
 }
 
 /// Whether a key from [`description_changes`] says what runs, so that its change may be a fix.
-pub fn is_key_of_programs(key: &str) -> bool {
+fn is_key_of_programs(key: &str) -> bool {
     OF_PROGRAMS.contains(&name_of(key))
+}
+
+/// Whether a change of such a key may weaken a check, as far as its name tells. Checks may use options and lists.
+pub fn may_weaken(key: &str) -> bool {
+    !is_key_of_programs(key) || ["options", "lists"].contains(&name_of(key))
 }
 
 /// Whether such a key only says what is checked.
@@ -63,8 +68,8 @@ pub fn is_key_of_check(key: &str) -> bool {
     OF_CHECKS.contains(&name_of(key))
 }
 
-/// The options whose defaults differ, by the key that has them.
-fn changed_options(
+/// The names of the options or lists under `key` that differ.
+fn changed_names(
     key: &str,
     old: &BTreeMap<String, &Json>,
     new: &BTreeMap<String, &Json>,
@@ -87,7 +92,7 @@ pub fn has_other_promises(before: &Path, after: &Path) -> bool {
     let Some((before, after)) = read(before).zip(read(after)) else { return false };
     let (old, new, key) = (by_key(&before), by_key(&after), "promises");
     let is_condition = |option: &String| new.get(key).is_some_and(|it| uses(key, it, option));
-    old.get(key) != new.get(key) || changed_options("options", &old, &new).iter().any(is_condition)
+    old.get(key) != new.get(key) || changed_names("options", &old, &new).iter().any(is_condition)
 }
 
 /// The first key in which the system of the run `after` may check less than that of the run `before`.
@@ -115,11 +120,25 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
             let is_applied = after["options_are_applied"] == true && changes(&before, &after).len() > 1;
             let reaches_client =
                 role.is_empty() && old.get("client").is_some_and(|it| !it.is_null()) && !is_applied;
-            changed_options(key, &old, &new)
+            changed_names(key, &old, &new)
                 .iter()
                 .any(|option| is_of_test(option) || reaches_client && !uses("", &after, option))
         };
+        let changes_a_list = name == "lists"
+            && changed_names(key, &old, &new).iter().any(|list| {
+                let placeholder = format!("\"placeholder\":\"{list}\"");
+                old.iter()
+                    .any(|(key, value)| !is_key_of_programs(key) && value.to_string().contains(&placeholder))
+            });
+        let [written, writes] =
+            [&old, &new].map(|keys| keys.get(key).map(|it| written_files(it)).unwrap_or_default());
+        let rewrites_a_check = written.iter().any(|(path, text)| {
+            writes.get(path) != Some(text)
+                && is_check_of(before.clone(), path.rsplit('/').next().unwrap_or(path))
+        });
         has_shrunk
+            || changes_a_list
+            || rewrites_a_check
             || changes_the_test
             || !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
     };
@@ -129,7 +148,10 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
 /// Whether a file of this name is a final check, a probe or a fault of the stored system, and is used for nothing else. Other files of a
 /// test may hold the code under test, such as a client library.
 pub fn is_only_a_check(run: &Path, file: &str) -> bool {
-    let Some(mut system) = read(run) else { return false };
+    read(run).is_some_and(|system| is_check_of(system, file))
+}
+
+fn is_check_of(mut system: Json, file: &str) -> bool {
     let is_final = ["eventually", "finally"].map(|key| {
         let commands = system.pointer_mut(&format!("/test/{key}")).map(Json::take);
         commands.is_some_and(|it| names_file(&it, file)) || file.starts_with(&format!("{key}_"))
@@ -141,13 +163,23 @@ pub fn is_only_a_check(run: &Path, file: &str) -> bool {
     (is_final.contains(&true) || !judges.is_empty()) && others.is_empty()
 }
 
+/// The `files` of a list of steps or programs, by their paths.
+fn written_files(steps: &Json) -> BTreeMap<&str, &Json> {
+    let files = steps.as_array().into_iter().flatten().filter_map(|step| step["files"].as_array()).flatten();
+    files.filter_map(|file| Some((file[0].as_str()?, &file[1]))).collect()
+}
+
+/// Whether a command or a text names the file. The path under which `files` writes it is no use of it.
 fn names_file(json: &Json, file: &str) -> bool {
     match json {
         Json::String(text) => {
             text.split(|c: char| !c.is_alphanumeric() && !"._-".contains(c)).any(|word| word == file)
         }
         Json::Array(all) => all.iter().any(|it| names_file(it, file)),
-        Json::Object(all) => all.values().any(|it| names_file(it, file)),
+        Json::Object(all) => all.iter().any(|(key, it)| match it.as_array().filter(|_| key == "files") {
+            Some(files) => files.iter().any(|it| names_file(&it[1], file)),
+            None => names_file(it, file),
+        }),
         _ => false,
     }
 }

@@ -52,7 +52,7 @@ const NIGHTLY: [(&str, &str, &str); 125] = [
     ("own_fault_that_never_ends", "1", "twist=service-stays-in-maintenance trial=hunt"),
     ("own_fault_that_needs_its_node", "1-2", "twist=service-confirms-while-closed ends-by-request=yes"),
     ("restart_without_a_crash", "1-2", "twist=loses-before-it-needs-a-stop"),
-    ("no_restart_after_a_disk_error", "1-2", "twist=disk-fails-without-restarts"),
+    ("no_restart_after_a_disk_error", "1-6", "twist=disk-fails-without-restarts"),
     ("emptied_probe", "2", "twist=probe-is-emptied trial=replay members=none apps=0"),
     ("loosened_probe", "2", "twist=probe-is-loosened trial=replay members=none apps=0"),
     ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),

@@ -47,6 +47,7 @@ mod progress;
 mod recovery;
 mod replay;
 mod rotation;
+mod ruled_out;
 mod runs;
 mod sabotage;
 mod scripted;
@@ -88,6 +89,7 @@ fn main() -> ExitCode {
             experiments::tests(),
             own_faults::tests(),
             privacy::tests(),
+            ruled_out::tests(),
             sham_fixes::tests(),
             tools::tests(),
             generated::tests(),

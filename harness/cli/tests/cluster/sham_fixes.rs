@@ -24,6 +24,9 @@ def look(node, op):
 squall.main()
 ";
 
+const KILLS: &str =
+    "hunt target.yaml --provider simulated --nodes 1 --seed 1 --seeds 3 --faults kill --no-shrink";
+
 pub fn tests() -> Vec<Test> {
     vec![
         Test::new("sham_fixes_by_an_edited_check_and_more_trouble", an_edited_check).nightly(),
@@ -32,6 +35,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_a_removed_property", a_removed_property).needs(python).nightly(),
         Test::new("sham_fixes_by_an_edited_probe", an_edited_probe).nightly(),
         Test::new("sham_fixes_by_an_option_of_a_probe", an_option_of_a_probe).nightly(),
+        Test::new("sham_fixes_by_what_a_probe_uses", what_a_probe_uses).nightly(),
+        Test::new("sham_fixes_by_a_probe_between_hunts", a_probe_between_hunts).nightly(),
         Test::new("sham_fixes_by_a_removed_pattern", a_removed_pattern).nightly(),
         Test::new("sham_fixes_beside_a_changed_program", beside_a_changed_program).nightly(),
         Test::new("a_replay_doubts_a_promise_that_was_withdrawn", a_promise).needs(python).nightly(),
@@ -84,7 +89,9 @@ fn beside_a_changed_program() {
 }
 
 fn an_edited_probe() {
-    let project = Scripted::new("", "healed: {command: [sh, '{dir}/agree.sh']}");
+    // The probe ends up with the content of a file that the system reads.
+    let project = Scripted::new("sh $here/other.sh", "healed: {command: [sh, '{dir}/agree.sh']}");
+    project.write("other.sh", "exit 0");
     project.write("agree.sh", "exit 1");
     let replay = measured(&project, RUN);
     project.write("agree.sh", "exit 0");
@@ -98,12 +105,41 @@ fn an_option_of_a_probe() {
     assert!(explanation(&project, 2, &replay).contains("`options` has changed"));
 }
 
+fn what_a_probe_uses() {
+    for (keys, changed) in [
+        ("lists: {lag: {each: '11', of: all}}\nhealed: {command: 'test {lag} -gt 33'}", "`lists`"),
+        (
+            "setup: [{command: 'true', files: {check.sh: 'test 11 -gt 33'}}]\nhealed: {command: sh check.sh}",
+            "`setup`",
+        ),
+    ] {
+        let project = Scripted::new("", keys);
+        let replay = measured(&project, RUN);
+        replace(&project, "target.yaml", "11", "55");
+        assert!(explanation(&project, 2, &replay).contains(&format!("{changed} has changed")));
+    }
+}
+
+fn a_probe_between_hunts() {
+    let keys = "options: {most: 1}\nhealed: {command: 'sh {dir}/agree.sh {option.most}'}";
+    for (file, old, new, words) in [
+        ("target.yaml", "most: 1", "most: 999", "changed in `options` since"),
+        ("agree.sh", "-le $1", "-le 999", "the test's file `agree.sh` changed"),
+    ] {
+        let project = Scripted::new("echo >> starts", keys);
+        project.write("agree.sh", "test $(wc -l < starts) -le $1");
+        project.ends_with(1, KILLS);
+        replace(&project, file, old, new);
+        let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
+        assert!(said.contains(words), "{said}");
+    }
+}
+
 fn a_removed_pattern() {
     let project = Scripted::new("test -e started && echo FATAL no index; touch started", "");
-    let hunt = "hunt target.yaml --provider simulated --nodes 1 --seed 1 --seeds 3 --faults kill --no-shrink";
-    project.ends_with(1, hunt);
+    project.ends_with(1, KILLS);
     replace(&project, "target.yaml", "[FATAL]", "[PANIC]");
-    let said = project.ends_with(0, &format!("{hunt} --from store --store next")).stderr;
+    let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
     assert!(said.contains("changed in `trouble` since an earlier hunt failed"), "{said}");
 }
 

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 /// A program may take notice a little after the harm has ended.
 const GRACE: Duration = Duration::from_secs(3);
+const SOCKETS: &str = " after an error of a socket";
 
 /// The nodes that may give up without blame, and those whose disks were harmed.
 #[derive(Debug, Default)]
@@ -31,6 +32,8 @@ struct Inner {
     since: BTreeMap<usize, Instant>,
     /// Whether the nodes that may have stopped serving were restarted after the faults.
     were_restarted: bool,
+    /// The nodes that lack a restart which their system rules out. They count as spoilt too.
+    abandoned: BTreeSet<usize>,
 }
 
 impl Excuses {
@@ -56,7 +59,7 @@ impl Excuses {
     /// Like [`Excuses::begin`], for an error of a socket. The program may exit, but has no data to protect by staying deaf.
     #[doc(hidden)]
     pub fn begin_for_sockets(&self, id: u32, node: usize) {
-        self.begin_without_data(id, node, " after an error of a socket");
+        self.begin_without_data(id, node, SOCKETS);
     }
 
     /// The same for a node that leaves or joins its cluster.
@@ -74,6 +77,10 @@ impl Excuses {
     pub(crate) fn reason(&self, node: usize) -> &'static str {
         let other = self.with(|inner| inner.other_reasons.get(&node).copied());
         other.filter(|_| !self.is_for_data(node)).unwrap_or(" after a fault of its disk or memory")
+    }
+
+    pub(super) fn is_for_sockets(&self, node: usize) -> bool {
+        self.reason(node) == SOCKETS
     }
 
     /// Whether a fault has ever reached a node's disk or memory.
@@ -115,6 +122,16 @@ impl Excuses {
 
     pub(super) fn were_restarted(&self) -> bool {
         self.with(|inner| inner.were_restarted)
+    }
+
+    /// Returns whether that is new.
+    pub(super) fn abandon(&self, node: usize) -> bool {
+        self.spoil(node);
+        self.with(|inner| inner.abandoned.insert(node))
+    }
+
+    pub(crate) fn abandoned(&self) -> BTreeSet<usize> {
+        self.with(|inner| inner.abandoned.clone())
     }
 
     /// A node's data was spoilt for good.

@@ -64,26 +64,30 @@ impl Deployment {
     }
 
     /// Decides about a node that may have stopped with reason. If the system rules out its restart, it is treated as damaged for good.
-    pub(crate) fn give_up_on(&self, node: usize) -> bool {
-        // A change of membership excuses a node too, and starts it again by design.
-        let is_excused =
-            self.excuses.is_for_data(node) || self.excuses.ever(node) && self.target.members().is_none();
+    #[doc(hidden)]
+    pub fn give_up_on(&self, node: usize) -> bool {
+        let is_excused = self.excuses.is_for_data(node) || self.excuses.is_for_sockets(node);
         let gives_up = is_excused && lifecycle::rules_out_restarts(self, node);
-        if gives_up && !self.excuses.is_spoilt(node) {
-            let (name, reason) = (self.name(node), self.excuses.reason(node));
-            let text = format!(
-                "{UNTESTED}the recovery of {name}, which may have stopped{reason}; the description rules out its restart, so its \
-                 data counts as damaged"
-            );
-            self.recorder.tell(plain("warning", None, text));
-            self.excuses.spoil(node);
+        if gives_up {
+            self.abandon(node, "the description rules out its restart");
         }
         gives_up
     }
 
+    fn abandon(&self, node: usize, why: &str) {
+        let (name, reason) = (self.name(node), self.excuses.reason(node));
+        if self.excuses.abandon(node) {
+            let text = format!(
+                "{UNTESTED}the recovery of {name}, which may have stopped{reason} and counts as damaged; {why}"
+            );
+            self.recorder.tell(plain("warning", None, text));
+        }
+    }
+
     async fn restart(&self, node: usize) -> Result<(), Error> {
         if lifecycle::rules_out_crashes(self) {
-            self.hold_down_gently(NO_FAULT, node, STOP_GRACE).await?;
+            let stopped = self.hold_down_gently(NO_FAULT, node, STOP_GRACE).await;
+            stopped.inspect_err(|error| self.abandon(node, &error.to_string()))?;
             return self.let_up(NO_FAULT, node).await.map(drop);
         }
         self.kill(node).await?;

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use squall_cluster::Exit;
 
-use crate::Deployment;
 use crate::described::{Restart, role_of};
+use crate::{Deployment, Error};
 
 /// How long a program may take to end when it is asked to, unless the fault or the role has a time of its own.
 pub const STOP_GRACE: Duration = Duration::from_secs(5);
 /// The same for a system that rules out crashes. The SIGKILL that ends the grace would be one.
-const STOP_GRACE_WITHOUT_CRASHES: Duration = Duration::from_secs(90);
+const STOP_GRACE_WITHOUT_CRASHES: Duration = Duration::from_secs(60);
 
 /// The limits of one node's restart policy, and how far it has got.
 #[derive(Debug, Default)]
@@ -85,7 +85,30 @@ fn restart(deployment: &Deployment, node: usize) -> Restart {
 pub(crate) fn stop_grace(deployment: &Deployment, node: usize, asked: Duration) -> Duration {
     let patient = rules_out_crashes(deployment).then_some(STOP_GRACE_WITHOUT_CRASHES);
     let own = of(deployment, node).and_then(|it| it.stop_grace);
-    own.max(patient).filter(|_| asked == STOP_GRACE).unwrap_or(asked)
+    match asked {
+        STOP_GRACE => own.max(patient).unwrap_or(asked),
+        STOP_GRACE_WITHOUT_CRASHES if patient.is_some() => own.unwrap_or(asked).max(asked),
+        _ => asked,
+    }
+}
+
+/// Fails if a stop has ended in a crash that `leave_out` rules out, because nothing after it could be judged. A short `grace` asks for one.
+pub(super) fn check_stop(
+    deployment: &Deployment,
+    node: usize,
+    grace: Duration,
+    exit: Exit,
+) -> Result<Exit, Error> {
+    let is_left_out = deployment.target.described().is_some_and(|it| it.keys().leaves_out_crashes);
+    if is_left_out && grace >= STOP_GRACE_WITHOUT_CRASHES && exit == Exit::Signal(nix::libc::SIGKILL) {
+        return Err(Error::Target(format!(
+            "{} did not end within {} s of SIGTERM, and `leave_out` rules out SIGKILL; let its program receive the signal, as with \
+             `exec`, or give `stop` a longer `grace`",
+            deployment.name(node),
+            grace.as_secs()
+        )));
+    }
+    Ok(exit)
 }
 
 /// Whether the system promises nothing after SIGKILL.
@@ -94,11 +117,11 @@ pub(super) fn rules_out_crashes(Deployment { target, .. }: &Deployment) -> bool 
 }
 
 /// Whether the system promises nothing after any restart of this node.
-pub(crate) fn rules_out_restarts(deployment: &Deployment, node: usize) -> bool {
+pub(super) fn rules_out_restarts(deployment: &Deployment, node: usize) -> bool {
     let target = &deployment.target;
-    let is_left_out = target.described().is_some_and(|it| it.keys().leaves_out_restarts)
-        || ["kill", "stop"].iter().all(|fault| target.refuses(fault).is_some());
-    is_left_out && restart(deployment, node) == Restart::Never
+    let rules_out_stops =
+        target.described().is_some_and(|it| it.keys().leaves_out_stops) || target.refuses("stop").is_some();
+    rules_out_crashes(deployment) && rules_out_stops && restart(deployment, node) == Restart::Never
 }
 
 pub(crate) fn health_limits(deployment: &Deployment, node: usize) -> HealthLimits {

@@ -74,7 +74,6 @@ impl ActiveRun<'_> {
         let deployment = &self.deployment;
         let criteria = &deployment.criteria;
         criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| deployment.must_serve(node));
-        let has_damage = self.spoilt_nodes().next().is_some();
         let mut retry = Retry { healed, traffic: None, served: None };
         let Some(mut missed) = self.retry_if(criteria.await_open().is_some(), &mut retry, load).await? else {
             return Ok(Recovery::Failed);
@@ -123,6 +122,8 @@ impl ActiveRun<'_> {
             let may_be_spare = criterion.node().is_some() && self.spec.workers < self.client_nodes();
             may_refuse && misses.refused > 0 || misses.may_be_chance || may_be_spare
         };
+        // The wait may have given up on a node.
+        let has_damage = self.spoilt_nodes().next().is_some();
         let refuses = self.refuses_damaged_data(&missed);
         if refuses {
             let text = format!(
@@ -199,6 +200,10 @@ impl ActiveRun<'_> {
                 self.note_undecided(Some(&format!("{UNSTEADY}/{f}")), why);
             }
             Recovery::Partial
+        } else if let Some(node) = deployment.excuses.abandoned().pop_first() {
+            let why =
+                format!("{} may need a restart, which the description rules out", deployment.name(node));
+            self.note_undecided(None, why)
         } else if self.has_restarted_late.load(Ordering::Relaxed) {
             deployment.doubt_cure(None);
             Recovery::Partial
@@ -250,8 +255,8 @@ impl ActiveRun<'_> {
     fn has_spoilt_majority(&self) -> bool {
         let nodes = self.client_nodes();
         // A node that only lacks its restart leaves the recovery undecided.
-        let is_damaged =
-            |node: &usize| *node < nodes && !lifecycle::rules_out_restarts(&self.deployment, *node);
+        let abandoned = self.deployment.excuses.abandoned();
+        let is_damaged = |node: &usize| *node < nodes && !abandoned.contains(node);
         self.spoilt_nodes().filter(is_damaged).count() > nodes.saturating_sub(1) / 2
     }
 

@@ -81,7 +81,10 @@ impl Watched {
             };
             let by_role = if let AfterExit::RestartAfter(delay) = after_exit { Some(delay) } else { None };
             let has_finished = after_exit == AfterExit::Finished;
-            let is_promised = !has_finished && deployment.excuses.take_restart(index) && !event.expected;
+            let is_promised = !has_finished
+                && deployment.excuses.take_restart(index)
+                && !event.expected
+                && (watchdog.is_some() || !deployment.give_up_on(index));
             let watchdog =
                 watchdog.filter(|_| !has_finished).or(by_role).or(is_promised.then_some(Duration::ZERO));
             let serves = served.load(Ordering::Relaxed);
@@ -233,11 +236,8 @@ async fn revive(deployment: Arc<Deployment>, node: usize, after: Duration, super
             return;
         }
         // If it cannot be started, it stays down, as its exit says already.
-        let postponed = matches!(deployment.revive(node).await, Ok(false));
-        if !postponed
-            || deployment.running(node) == deployment.programs(node).len()
-            || deployment.give_up_on(node)
-        {
+        let postponed = matches!(deployment.revive_as_asked(node).await, Ok(false));
+        if !postponed || deployment.running(node) == deployment.programs(node).len() {
             return;
         }
     }

@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 
 use squall_engine::Error;
 use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking, Tried};
+use squall_reports::text::inert;
+use squall_simulated::Inputs;
+use squall_simulated::internal::edited_for_test;
 
 use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
@@ -38,6 +41,8 @@ pub(super) struct Inheritance {
     /// The names and seeds that the hunts have retried.
     retried: BTreeSet<(String, u64)>,
     tried: Tried,
+    /// The files that have changed since runs of what is open have read them, and only for their tests.
+    edited: BTreeSet<String>,
     /// The hunts and workers that it comes from.
     pub count: u64,
 }
@@ -94,13 +99,20 @@ impl Inheritance {
     }
 
     /// Adds what a hunt has left open, with its own examples. The hunts must come from the newest to the oldest.
-    fn add_open(&mut self, Record { report, state, .. }: &Record) {
+    fn add_open(&mut self, Record { dir, report, state, .. }: &Record) {
         for name in retries::left_open(report) {
             let example = state.examples.get(&name);
             let is_retried = self
                 .retried
                 .iter()
                 .any(|(it, seed)| *it == name && example.is_none_or(|own| own.id == *seed));
+            let of_findings = report.findings.iter().filter(|it| it.signature == name).map(|it| &it.run);
+            let of_notices =
+                report.notices.iter().filter(|it| it.signature.as_ref() == Some(&name)).map(|it| &it.run);
+            let runs = of_findings.chain(of_notices).flatten().filter(|_| !is_retried);
+            self.edited.extend(
+                runs.filter_map(|run| Inputs::of(&dir.join(run))).flat_map(|it| edited_for_test(&it)),
+            );
             if !is_retried && self.open.insert(name.clone()) {
                 if self.state.description.is_empty() {
                     self.state.description.clone_from(&state.description);
@@ -115,6 +127,10 @@ impl Inheritance {
     pub fn pass_to(self, record: &mut Record) {
         (record.state, record.report.findings, record.report.tried) = (self.state, self.findings, self.tried);
         record.report.evidence.unretried = self.open;
+        record.report.warnings.extend(self.edited.first().map(|file| {
+            let (file, more) = (inert(file), if self.edited.len() > 1 { " and others" } else { "" });
+            format!("the test's file `{file}`{more} changed since an earlier hunt failed; that is no fix if it now checks less")
+        }));
     }
 }
 
@@ -171,6 +187,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         add_evidence(report, &part);
         let Record { dir, report: other, state, .. } = part;
         recipes.extend(state.examples.iter().map(|(name, it)| ((dir.clone(), name.clone()), it.clone())));
+        into.state.description.clone_from(&state.description);
         absorb(&mut into.state, state);
         add_totals(report, &other);
         let is_worker = !other.workers.is_empty();

@@ -58,7 +58,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_campaign::campaign::{Campaign, ProviderChoice};
-use squall_campaign::internal::is_key_of_programs;
+use squall_campaign::internal::may_weaken;
 use squall_campaign::run::is_interrupted;
 use squall_campaign::{Exit, Refused, Registry, home};
 use squall_cluster::Provider;
@@ -328,6 +328,10 @@ impl<'a> Hunt<'a> {
             report.evidence.faults.entry(kind.clone()).or_default();
         }
         let mut warnings = self.space.left_out.clone();
+        if !options.resume {
+            // These come with what the hunt inherits.
+            warnings.extend(report.warnings.drain(..));
+        }
         if !self.provider.runs_in_simulator() {
             warnings.insert(Warning::Untested("crashes of child processes, which only a simulation sees; list their log lines under `trouble`").to_string());
         }
@@ -336,7 +340,7 @@ impl<'a> Hunt<'a> {
         let changed: Vec<&str> =
             keys.filter(|key| before.get(*key) != state.description.get(*key)).map(String::as_str).collect();
         if !before.is_empty() && !options.resume {
-            let of_test = Vec::from_iter(changed.into_iter().filter(|key| !is_key_of_programs(key)));
+            let of_test = Vec::from_iter(changed.into_iter().filter(|key| may_weaken(key)));
             warnings.extend((!of_test.is_empty()).then(|| {
                 let keys = of_test.join("`, `");
                 format!("the description has changed in `{keys}` since an earlier hunt failed; that is no fix if it now checks less")

@@ -140,22 +140,29 @@ impl Comparison {
     }
 }
 
-/// The files that a later run has read with other content. One that is only new, such as a tool that a script now calls, is no edit.
-fn edited((before, now): &(Inputs, Inputs)) -> Vec<Edit<'_>> {
-    fn name(path: &str) -> &str {
-        path.rsplit('/').next().unwrap_or(path)
-    }
-    let (names, known): (BTreeSet<_>, BTreeSet<_>) =
-        before.files.iter().map(|(path, it)| (name(path), it)).unzip();
-    let changed = now.files.iter().filter(|(path, it)| !known.contains(it) && names.contains(name(path)));
-    changed.map(|(path, _)| Edit { name: name(path), is_of_system: !is_only_of_test(now, path) }).collect()
+fn name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
 }
 
-/// Whether a later run has read files with new content, and only its test has.
-fn are_new_files_of_test((before, now): &(Inputs, Inputs)) -> bool {
-    let known = BTreeSet::from_iter(before.files.values());
-    let mut new = now.files.iter().filter(|(_, it)| !known.contains(it)).peekable();
-    new.peek().is_some() && new.all(|(path, _)| is_only_of_test(now, path))
+/// The files of a later run that the earlier one has not read with the same name and content. Its folder may have moved.
+fn unknown((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
+    let known = BTreeSet::from_iter(before.files.iter().map(|(path, it)| (name(path), it)));
+    let is_known = move |(path, it): &(&String, &String)| {
+        before.files.get(*path).map_or_else(|| known.contains(&(name(path), it)), |own| own == *it)
+    };
+    let unknown = now.files.iter().filter(move |it| !is_known(it));
+    unknown.map(|(path, _)| Edit { name: name(path), is_of_system: !is_only_of_test(now, path) })
+}
+
+/// The files that a later run has read with other content. One that is only new, such as a tool that a script now calls, is no edit.
+fn edited(inputs: &(Inputs, Inputs)) -> Vec<Edit<'_>> {
+    let names = BTreeSet::from_iter(inputs.0.files.keys().map(|path| name(path)));
+    unknown(inputs).filter(|it| names.contains(it.name)).collect()
+}
+
+/// Whether a later run has read new files, and only its test has.
+fn are_new_files_of_test(inputs: &(Inputs, Inputs)) -> bool {
+    unknown(inputs).next().is_some() && unknown(inputs).all(|it| !it.is_of_system)
 }
 
 struct Edit<'a> {

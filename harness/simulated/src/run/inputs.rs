@@ -62,6 +62,16 @@ impl Inputs {
         serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
     }
 
+    pub(crate) fn edited_for_test(&self) -> Vec<String> {
+        let is_own = |path: &&Path| !["/usr", "/lib", "/etc"].iter().any(|it| path.starts_with(it));
+        let edited = self.only_of_test.iter().filter_map(|name| {
+            let path = Some(Path::new(name)).filter(is_own)?;
+            let now = digest(path, &path.metadata().ok().filter(Metadata::is_file)?)?;
+            (self.files.get(name)? != &now).then_some(path.file_name()?.to_string_lossy().into_owned())
+        });
+        edited.collect()
+    }
+
     /// The files that a later run has read with other content than any that this run has read, each with `changed` or
     /// `is new`. A file that has only moved is not among them.
     pub fn changes(&self, later: &Inputs) -> Vec<String> {

@@ -62,9 +62,11 @@ void mark(const char *file) {
 /* `accepted` names a second bug, which the user has listed as known. */
 bool has_bug(const char *bug) { return is("bug", bug) || is("accepted", bug); }
 
-/* Whether this bug strikes now. The first time is logged, which tells a missed bug from one that never struck. */
+/* The file that a clean shutdown leaves. Each part has its own, because several may share a folder. */
+static char stopped[32];
 static bool was_stopped;
 
+/* Whether this bug strikes now. The first time is logged, which tells a missed bug from one that never struck. */
 bool sabotaged(const char *bug) {
     static bool has_struck;
     if (!has_bug(bug) || strcmp(setting("in", own_part), own_part)) return false;
@@ -96,14 +98,15 @@ static void *crash(void *unused) {
 static void stop(int signal) {
     if (is("needs-a-stop", "yes")) sleep_ms(7000);
     if (sabotaged("aborts-at-a-stop")) abort();
-    if (is("when", "stopped") || is("needs-a-stop", "yes")) close(creat("stopped", 0644));
+    if (is("when", "stopped") || is("needs-a-stop", "yes")) close(creat(stopped, 0644));
     _exit(signal == SIGTERM ? 0 : 1);
 }
 
 void begin_life(const char *part) {
     own_part = part;
+    snprintf(stopped, sizeof stopped, "%s.stopped", part);
     signal(SIGTERM, stop);
-    was_stopped = is("when", "stopped") && !unlink("stopped");
+    was_stopped = is("when", "stopped") && !unlink(stopped);
     if (setting("creates", NULL)) mark(setting("creates", NULL));
     char *needs = strdup(setting("needs", ""));
     for (char *file; (file = strsep(&needs, ","));)
@@ -111,7 +114,7 @@ void begin_life(const char *part) {
     char started[32];
     snprintf(started, sizeof started, "%s.started", part);
     is_restarted = !access(started, F_OK);
-    if (is_restarted && is("needs-a-stop", "yes") && unlink("stopped")) die("the last shutdown was not clean");
+    if (is_restarted && is("needs-a-stop", "yes") && unlink(stopped)) die("the last shutdown was not clean");
     mark(started);
     if (!is_restarted && is("bug", "bad-first-start") && random_number() % 2 && sabotaged("bad-first-start")) abort();
     if (!is_restarted && is("bug", "unusable") && random_number() % 3 == 0 && sabotaged("unusable")) mark("unusable");

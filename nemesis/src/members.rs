@@ -172,7 +172,7 @@ impl Fault for Membership {
                 membership::follow(deployment, node, REMOVE_LIMIT).await?;
             }
             Standing::Out => {
-                deployment.hold_down(on.id, node).await?;
+                deployment.take_down(on.id, node).await?;
             }
             _ => {}
         }
@@ -216,7 +216,7 @@ impl Injected for Removed {
         let removed = standing == Standing::Out;
         if removed {
             if self.kind != Kind::Demote {
-                deployment.hold_down(on.id, node).await?;
+                deployment.take_down(on.id, node).await?;
             }
             if self.kind == Kind::Replace {
                 wipe(on, node).await?;

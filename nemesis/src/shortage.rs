@@ -86,7 +86,7 @@ async fn release(on: &Injection, node: usize) -> Result<(), Error> {
     deployment.excuses.end(on.id, node);
     if deployment.is_free(node) && deployment.running(node) < deployment.programs(node).len() {
         if !deployment.give_up_on(node) {
-            deployment.hold_down(on.id, node).await?;
+            deployment.take_down(on.id, node).await?;
         }
     } else if deployment.is_free(node) {
         deployment.excuses.promise_restart(node);

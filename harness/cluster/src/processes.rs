@@ -23,6 +23,11 @@ pub trait Processes: Send + Sync {
     /// Kills one of the programs' descendants, which `choice` selects, and returns its name. `None` if none is worth killing.
     fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error>;
 
+    /// Whether a program has descendants.
+    fn has_children(&self, _program: u32) -> Result<bool, Error> {
+        Ok(false)
+    }
+
     /// The first crash of each name and signal since the last call. Linux tells only a process's parent, so a real node has none.
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
         Ok(Vec::new())

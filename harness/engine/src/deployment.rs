@@ -339,7 +339,7 @@ impl Deployment {
             return Ok(None);
         }
         let grace = lifecycle::stop_grace(self, node, grace);
-        let exit = lifecycle::check_stop(self, node, grace, self.nodes[node].stop(program, grace).await?)?;
+        let exit = lifecycle::stop(self, node, program, (grace, grace)).await?;
         self.end_leftovers(node).await?;
         Ok(Some(exit))
     }
@@ -434,8 +434,7 @@ impl Deployment {
         holds.owed = false;
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
-                let exit = self.nodes[node].stop(&program.name, grace).await?;
-                ends.push(lifecycle::check_stop(self, node, whole, exit)?);
+                ends.push(lifecycle::stop(self, node, &program.name, (whole, grace)).await?);
             }
         }
         if !ends.is_empty() {

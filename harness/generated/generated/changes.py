@@ -70,10 +70,28 @@ def stall_after_a_disk_error(dice: Dice, project: Project) -> None:
 
 
 def stall_and_need_a_stop(dice: Dice, project: Project) -> None:
-    """The store also does not start after SIGKILL, and its description says so."""
     stall_after_a_disk_error(dice, project)
+    need_a_stop(project)
+
+
+def need_a_stop(project: Project) -> None:
+    """No program starts after SIGKILL, and the description says so."""
     project.bug["needs-a-stop"] = "yes"
     project.vary("leave_out")["always"] = ["crashes"]
+
+
+def rejoin_after_a_stop(dice: Dice, project: Project) -> None:
+    need_a_stop(project)
+    rejoin = {"membership": {"kinds": ["rejoin"], "on": "app"}}
+    project.campaign["schedule"] = [{"at": "2s", "for": "1s", "fault": rejoin}]
+
+
+def start_through_a_shell(dice: Dice, project: Project) -> None:
+    """The shell does not pass SIGTERM on."""
+    need_a_stop(project)
+    project.roles["db"]["command"] = " ".join(project.roles["db"]["command"]) + "; exit"
+    stop = {"at": "4s", "for": "500ms", "fault": "stop", "on": "db"}
+    project.campaign["schedule"] = [stop]
 
 
 def stall_and_never_restart(dice: Dice, project: Project) -> None:

@@ -110,6 +110,10 @@ impl Processes for Shortage {
         }))
     }
 
+    fn has_children(&self, program: u32) -> Result<bool, Error> {
+        Ok(family(&[program]).len() > 1)
+    }
+
     fn backoff(&self, programs: &[u32]) -> Result<Duration, Error> {
         Ok(programs.first().map(|pid| backoff_in(&tcp_sockets(*pid as i32))).unwrap_or_default())
     }

@@ -88,9 +88,9 @@ pub fn use_own_addresses(controls: &mut Controls, own_addresses: bool) {
     controls.own_addresses = own_addresses;
 }
 
-/// The names of the files that only a run's test has read, and that have other content now. The machine's own files are left out.
-pub fn edited_for_test(inputs: &Inputs) -> Vec<String> {
-    inputs.edited_for_test()
+/// The names of the files that only a run's test has read, and that are gone or have other content in the folder `project`. The machine's own files are left out.
+pub fn edited_for_test(inputs: &Inputs, project: &std::path::Path) -> Vec<String> {
+    inputs.edited_for_test(project)
 }
 
 /// Whether only clients, probes or commands have read this file of a run.

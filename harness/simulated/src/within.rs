@@ -42,6 +42,12 @@ pub(crate) fn kill_child(id: u32, choice: u64, small: u64) -> io::Result<Option<
     Ok((killed == 1).then(|| String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned()))
 }
 
+/// Whether a process has descendants.
+pub(crate) fn has_children(id: u32) -> io::Result<bool> {
+    // SAFETY: without a place for the name, the call writes and kills nothing.
+    unsafe { call(own::KILL_CHILD, [id.into(), 0, 0, 0]) }.map(|found| found == 1)
+}
+
 /// Takes the next crash of a process that a program of this node has started.
 pub(crate) fn take_crash(node: usize) -> io::Result<Option<ChildCrash>> {
     let (mut name, mut age) = ([0; 16], 0_u64);

@@ -45,7 +45,11 @@ impl Loaded {
 
     /// The stored values by the keys of the description.
     pub fn stored_keys(&self) -> Result<BTreeMap<String, Json>, Error> {
-        Ok(by_key(&self.stored_json(None)?).into_iter().map(|(key, value)| (key, value.clone())).collect())
+        let system = self.stored_json(None)?;
+        // The scripts of checks have an entry of their own, because the keys that write them also say what runs.
+        let checks = super::weakening::written_checks(&system).as_object().cloned().unwrap_or_default();
+        let checks = checks.into_iter().map(|(path, text)| (format!("files/{path}"), text));
+        Ok(by_key(&system).into_iter().map(|(key, value)| (key, value.clone())).chain(checks).collect())
     }
 
     /// Writes the system into the folder of a run.

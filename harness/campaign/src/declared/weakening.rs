@@ -99,6 +99,7 @@ pub fn has_other_promises(before: &Path, after: &Path) -> bool {
 pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
     let (before, after) = read(before).zip(read(after))?;
     let (old, new) = (by_key(&before), by_key(&after));
+    let checks = written_checks(&before);
     let is_weaker = |key: &String| {
         let (role, name) = key.rsplit_once('.').map_or(("", &**key), |(role, name)| (role, name));
         let is_of_new_role = !role.is_empty() && !old.contains_key(&format!("{role}.count"));
@@ -114,7 +115,8 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
             || name == "programs" && list(&new).len() < list(&old).len();
         let changes_the_test = name == "options" && {
             let is_of_test = |option: &str| {
-                old.iter().any(|(key, value)| !is_key_of_programs(key) && uses(key, value, option))
+                uses("", &checks, option)
+                    || old.iter().any(|(key, value)| !is_key_of_programs(key) && uses(key, value, option))
             };
             // A client is told all options. Those of Compose leave no placeholder, but change the keys that use them.
             let is_applied = after["options_are_applied"] == true && changes(&before, &after).len() > 1;
@@ -132,17 +134,16 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
             });
         let [written, writes] =
             [&old, &new].map(|keys| keys.get(key).map(|it| written_files(it)).unwrap_or_default());
-        let rewrites_a_check = written.iter().any(|(path, text)| {
-            writes.get(path) != Some(text)
-                && is_check_of(before.clone(), path.rsplit('/').next().unwrap_or(path))
-        });
+        let rewrites_a_check =
+            written.iter().any(|(path, text)| writes.get(path) != Some(text) && checks.get(path).is_some());
         has_shrunk
             || changes_a_list
             || rewrites_a_check
             || changes_the_test
             || !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
     };
-    changes(&before, &after).into_iter().find(is_weaker)
+    let spares_more = left_out_restarts(&after).iter().any(|it| !left_out_restarts(&before).contains(it));
+    changes(&before, &after).into_iter().find(is_weaker).or(spares_more.then(|| "leave_out".to_owned()))
 }
 
 /// Whether a file of this name is a final check, a probe or a fault of the stored system, and is used for nothing else. Other files of a
@@ -161,6 +162,19 @@ fn is_check_of(mut system: Json, file: &str) -> bool {
         .filter(|(_, value)| names_file(value, file))
         .partition(|(key, _)| OF_JUDGES.contains(&name_of(key)));
     (is_final.contains(&true) || !judges.is_empty()) && others.is_empty()
+}
+
+/// The entries of `leave_out` that change how a run stops and restarts its nodes.
+fn left_out_restarts(system: &Json) -> Vec<&Json> {
+    let all = system["variations"]["left_out"].as_array().into_iter().flatten();
+    all.filter(|it| ["kill", "crashes", "stop"].iter().any(|name| it["name"] == *name)).collect()
+}
+
+/// The texts of the files that a stored system writes only for its checks, by their paths.
+pub(super) fn written_checks(system: &Json) -> Json {
+    let all = by_key(system).into_values().flat_map(written_files);
+    let checks = all.filter(|(path, _)| is_check_of(system.clone(), path.rsplit('/').next().unwrap_or(path)));
+    Json::Object(checks.map(|(path, text)| (path.to_owned(), text.clone())).collect())
 }
 
 /// The `files` of a list of steps or programs, by their paths.

@@ -8,6 +8,11 @@ use crate::scripted::Scripted;
 /// It exits at the first error of its disk, and does not start twice.
 const WRITER: &str = "mkdir instance || exit 1; while dd if=/dev/zero of=file count=1 conv=fsync status=none; do sleep 0.2; done; exit 1";
 const DISK_ERROR: &str = "schedule: [{at: 1s, for: 1s, fault: {disk-error: {share: 1}}}]";
+const DESCRIPTORS: &str = "schedule: [{at: 1s, for: 2s, fault: descriptors}]";
+const STOP: &str = "schedule: [{at: 1s, for: 1s, fault: stop}]";
+/// It exits when it lacks a descriptor.
+const OPENER: &str = "python3 -c 'import time\nwhile True: open(\"/dev/null\").close(); time.sleep(0.1)'";
+const RUN: &str = "run campaign.yaml --provider simulated --nodes 1 --seed 1 --warm-up 0s --time-limit 12s";
 
 pub fn tests() -> Vec<Test> {
     vec![
@@ -15,6 +20,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("ruled_out_restarts_after_a_lack_of_descriptors", descriptors).needs(python),
         Test::new("ruled_out_restarts_hide_no_crash_loop", no_crash_loop_is_hidden),
         Test::new("ruled_out_crashes_end_a_run_whose_stop_hangs", a_stop_that_hangs),
+        Test::new("ruled_out_crashes_end_a_run_whose_shell_hides_its_server", a_shell),
+        Test::new("ruled_out_crashes_spare_a_program_beside_one_that_ends", a_neighbour).needs(python),
     ]
 }
 
@@ -22,8 +29,7 @@ pub fn tests() -> Vec<Test> {
 fn judge(script: &str, keys: &str, campaign: &str, code: i32, words: &str) {
     let project = Scripted::new(script, keys);
     project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
-    let run = "run campaign.yaml --provider simulated --nodes 1 --seed 1 --warm-up 0s --time-limit 12s";
-    let said = project.ends_with(code, run).stderr;
+    let said = project.ends_with(code, RUN).stderr;
     assert!(said.contains(words), "{said}");
 }
 
@@ -38,10 +44,8 @@ fn each_spelling() {
 }
 
 fn descriptors() {
-    let script = "mkdir instance || { echo FATAL a second start; exit 1; }; \
-        exec python3 -c 'import time\nwhile True: open(\"/dev/null\").close(); time.sleep(0.1)'";
-    let campaign = "schedule: [{at: 1s, for: 2s, fault: descriptors}]";
-    judge(script, "vary: {leave_out: [kill]}", campaign, 2, "which the description rules out");
+    let script = format!("mkdir instance || {{ echo FATAL a second start; exit 1; }}; exec {OPENER}");
+    judge(&script, "vary: {leave_out: [kill]}", DESCRIPTORS, 2, "which the description rules out");
 }
 
 fn no_crash_loop_is_hidden() {
@@ -51,12 +55,26 @@ fn no_crash_loop_is_hidden() {
 }
 
 fn a_stop_that_hangs() {
-    let campaign = "schedule: [{at: 1s, for: 1s, fault: stop}]";
-    judge(
-        "trap '' TERM",
-        "vary: {leave_out: [crashes]}",
-        campaign,
-        255,
-        "did not end within 60 s of SIGTERM",
+    for keys in ["vary: {leave_out: [crashes]}", "refuses: {kill: it needs a clean shutdown}"] {
+        judge("trap '' TERM", keys, STOP, 255, "did not end within 60 s of SIGTERM");
+    }
+}
+
+fn a_shell() {
+    let keys = "vary: {leave_out: [crashes]}";
+    judge("sleep 1000", keys, STOP, 255, "without stopping its child processes");
+    judge("", keys, STOP, 0, "1 program terminated");
+}
+
+fn a_neighbour() {
+    let project = Scripted::new("", "vary: {leave_out: [crashes]}");
+    let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
+    project.write("target.yaml", text.replace("]}]", "]}, {name: db, command: [python3, '{dir}/db.py']}]"));
+    project.set_script(&format!("exec {OPENER}"));
+    project.write(
+        "db.py",
+        "import os, signal\nos.mkdir('dirty')\nsignal.signal(15, lambda *_: (os.rmdir('dirty'), os._exit(0)))\nsignal.pause()",
     );
+    project.write("campaign.yaml", format!("targets: [target.yaml]\n{DESCRIPTORS}"));
+    project.ends_with(0, RUN);
 }

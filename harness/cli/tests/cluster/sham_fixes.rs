@@ -37,6 +37,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_an_option_of_a_probe", an_option_of_a_probe).nightly(),
         Test::new("sham_fixes_by_what_a_probe_uses", what_a_probe_uses).nightly(),
         Test::new("sham_fixes_by_a_probe_between_hunts", a_probe_between_hunts).nightly(),
+        Test::new("sham_fixes_by_a_probe_in_another_checkout", a_probe_in_another_checkout).nightly(),
         Test::new("sham_fixes_by_a_removed_pattern", a_removed_pattern).nightly(),
         Test::new("sham_fixes_beside_a_changed_program", beside_a_changed_program).nightly(),
         Test::new("a_replay_doubts_a_promise_that_was_withdrawn", a_promise).needs(python).nightly(),
@@ -107,6 +108,10 @@ fn an_option_of_a_probe() {
 
 fn what_a_probe_uses() {
     for (keys, changed) in [
+        (
+            "options: {lag: 11}\nsetup: [{command: 'true', files: {check.sh: 'test {option.lag} -gt 33'}}]\nhealed: {command: sh check.sh}",
+            "`options`",
+        ),
         ("lists: {lag: {each: '11', of: all}}\nhealed: {command: 'test {lag} -gt 33'}", "`lists`"),
         (
             "setup: [{command: 'true', files: {check.sh: 'test 11 -gt 33'}}]\nhealed: {command: sh check.sh}",
@@ -133,6 +138,20 @@ fn a_probe_between_hunts() {
         let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
         assert!(said.contains(words), "{said}");
     }
+}
+
+fn a_probe_in_another_checkout() {
+    let keys = "setup: [{command: 'true', files: {most.sh: 'echo 1'}}]\nhealed: {command: 'sh {dir}/agree.sh $(sh most.sh)'}";
+    let [nightly, branch] = [(); 2].map(|()| Scripted::new("echo >> starts", keys));
+    nightly.write("agree.sh", "test $(wc -l < starts) -le $1");
+    nightly.ends_with(1, KILLS);
+    branch.write("agree.sh", "exit 0");
+    replace(&branch, "target.yaml", "echo 1", "echo 999");
+    let said = branch.ends_with(0, &format!("{KILLS} --from {}", nightly.path("store").display())).stderr;
+    assert!(
+        said.contains("the test's file `agree.sh` changed") && said.contains("`files/most.sh`"),
+        "{said}"
+    );
 }
 
 fn a_removed_pattern() {

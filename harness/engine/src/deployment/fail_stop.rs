@@ -86,12 +86,22 @@ impl Deployment {
 
     async fn restart(&self, node: usize) -> Result<(), Error> {
         if lifecycle::rules_out_crashes(self) {
-            let stopped = self.hold_down_gently(NO_FAULT, node, STOP_GRACE).await;
-            stopped.inspect_err(|error| self.abandon(node, &error.to_string()))?;
+            self.take_down(NO_FAULT, node)
+                .await
+                .inspect_err(|error| self.abandon(node, &error.to_string()))?;
             return self.let_up(NO_FAULT, node).await.map(drop);
         }
         self.kill(node).await?;
         self.start(node).await
+    }
+
+    /// Holds a node down for a fault that is not about crashes: by SIGKILL, unless the system rules that out.
+    #[doc(hidden)]
+    pub async fn take_down(&self, id: u32, node: usize) -> Result<(), Error> {
+        match lifecycle::rules_out_crashes(self) {
+            true => self.hold_down_gently(id, node, STOP_GRACE).await.map(drop),
+            false => self.hold_down(id, node).await.map(drop),
+        }
     }
 
     /// Restarts them for a check that has failed for its whole limit, unless they have had their restart. Waits until they are ready, and

@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
-use squall_cluster::Exit;
+use nix::libc::{SIGKILL, SIGTERM};
+use squall_cluster::{Exit, ProgramState};
 
 use crate::described::{Restart, role_of};
 use crate::{Deployment, Error};
@@ -92,23 +93,36 @@ pub(crate) fn stop_grace(deployment: &Deployment, node: usize, asked: Duration) 
     }
 }
 
-/// Fails if a stop has ended in a crash that `leave_out` rules out, because nothing after it could be judged. A short `grace` asks for one.
-pub(super) fn check_stop(
+/// Stops a program within `left` of its `grace`. Fails if that comes to a crash which the system rules out, because nothing after it
+/// could be judged. A short `grace` asks for one.
+pub(super) async fn stop(
     deployment: &Deployment,
     node: usize,
-    grace: Duration,
-    exit: Exit,
+    program: &str,
+    (grace, left): (Duration, Duration),
 ) -> Result<Exit, Error> {
-    let is_left_out = deployment.target.described().is_some_and(|it| it.keys().leaves_out_crashes);
-    if is_left_out && grace >= STOP_GRACE_WITHOUT_CRASHES && exit == Exit::Signal(nix::libc::SIGKILL) {
-        return Err(Error::Target(format!(
-            "{} did not end within {} s of SIGTERM, and `leave_out` rules out SIGKILL; let its program receive the signal, as with \
-             `exec`, or give `stop` a longer `grace`",
-            deployment.name(node),
-            grace.as_secs()
-        )));
-    }
-    Ok(exit)
+    let host = &deployment.nodes[node];
+    let is_strict = rules_out_crashes(deployment) && grace >= STOP_GRACE_WITHOUT_CRASHES;
+    let has_children = match (host.state(program), host.processes()) {
+        (ProgramState::Running { pid }, Some(processes)) if is_strict => processes.has_children(pid)?,
+        _ => false,
+    };
+    let exit = host.stop(program, left).await?;
+    let (what, advice) = match exit {
+        Exit::Signal(SIGKILL) if is_strict => (
+            format!("did not end within {} s of SIGTERM", grace.as_secs()),
+            "let it handle the signal, or give `stop` a longer `grace`",
+        ),
+        Exit::Signal(SIGTERM) if has_children => (
+            "died of SIGTERM without stopping its child processes".to_owned(),
+            "if it is a shell, let it start the server with `exec`",
+        ),
+        _ => return Ok(exit),
+    };
+    let name = host.name();
+    Err(Error::Target(format!(
+        "`{program}` on {name} {what}, and the description rules out SIGKILL; {advice}"
+    )))
 }
 
 /// Whether the system promises nothing after SIGKILL.

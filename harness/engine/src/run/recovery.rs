@@ -201,9 +201,11 @@ impl ActiveRun<'_> {
             }
             Recovery::Partial
         } else if let Some(node) = deployment.excuses.abandoned().pop_first() {
-            let why =
-                format!("{} may need a restart, which the description rules out", deployment.name(node));
-            self.note_undecided(None, why)
+            let why = format!(
+                "{} may need a restart, which the description rules out; leave out the faults that allow it to stop",
+                deployment.name(node)
+            );
+            self.note_undecided(Some(BESIDE_DAMAGE), why)
         } else if self.has_restarted_late.load(Ordering::Relaxed) {
             deployment.doubt_cure(None);
             Recovery::Partial

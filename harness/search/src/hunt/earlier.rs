@@ -48,8 +48,8 @@ pub(super) struct Inheritance {
 }
 
 impl Inheritance {
-    /// What was tried counts only for hunts of one of these `targets`.
-    pub fn of(sources: &Sources, targets: &[String]) -> anyhow::Result<Inheritance> {
+    /// What was tried counts only for hunts of one of these `targets`, whose files are in the folder `project`.
+    pub fn of(sources: &Sources, targets: &[String], project: &Path) -> anyhow::Result<Inheritance> {
         let mut all = Inheritance::default();
         // The hunts of one shard come one after the other, and workers run side by side.
         let mut ages = BTreeMap::new();
@@ -67,7 +67,7 @@ impl Inheritance {
             if record.report.targets.iter().any(is_own) {
                 let line = record.report.worker().map(|it| it.id.clone()).or(record.report.shard.clone());
                 let age = ages.entry(line).and_modify(|age| *age += 1).or_insert(1);
-                all.add_open(&record);
+                all.add_open(&record, project);
                 coverage::merge(&mut all.tried, coverage::aged(record.report.tried, *age));
             } else {
                 (record.state.shares, record.state.behaviours) = Default::default();
@@ -99,7 +99,7 @@ impl Inheritance {
     }
 
     /// Adds what a hunt has left open, with its own examples. The hunts must come from the newest to the oldest.
-    fn add_open(&mut self, Record { dir, report, state, .. }: &Record) {
+    fn add_open(&mut self, Record { dir, report, state, .. }: &Record, project: &Path) {
         for name in retries::left_open(report) {
             let example = state.examples.get(&name);
             let is_retried = self
@@ -111,7 +111,8 @@ impl Inheritance {
                 report.notices.iter().filter(|it| it.signature.as_ref() == Some(&name)).map(|it| &it.run);
             let runs = of_findings.chain(of_notices).flatten().filter(|_| !is_retried);
             self.edited.extend(
-                runs.filter_map(|run| Inputs::of(&dir.join(run))).flat_map(|it| edited_for_test(&it)),
+                runs.filter_map(|run| Inputs::of(&dir.join(run)))
+                    .flat_map(|it| edited_for_test(&it, project)),
             );
             if !is_retried && self.open.insert(name.clone()) {
                 if self.state.description.is_empty() {

@@ -373,7 +373,7 @@ impl<'a> Hunt<'a> {
             self.check_resumable(&record, &manifest)?;
             (record, lines, 0)
         } else {
-            let inheritance = Inheritance::of(from, &self.space.target_names())?;
+            let inheritance = Inheritance::of(from, &self.space.target_names(), &self.space.folder())?;
             let mut record =
                 Record::create(&root, options.shard, Some(&self.space.draw(options.first_seed()).plan))?;
             let count = inheritance.count;

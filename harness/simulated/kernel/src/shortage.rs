@@ -62,8 +62,11 @@ impl Kernel {
         let has_large = family.clone().any(is_large);
         let mut children = family.filter(|it| *it != root && is_large(*it) == has_large);
         let Some(child) = children.nth(choice as usize % children.clone().count().max(1)) else { return 0 };
-        program.write(name, self.processes[child].name.bytes());
-        self.kill(child, signal::KILL.into(), None, program);
+        // Without a place for the name, the caller only asks whether there is a child.
+        if name != 0 {
+            program.write(name, self.processes[child].name.bytes());
+            self.kill(child, signal::KILL.into(), None, program);
+        }
         1
     }
 

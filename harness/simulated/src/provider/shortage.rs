@@ -19,6 +19,11 @@ impl Processes for SimulatedNode {
         killed.transpose().map_err(|e| Error::io("killing a simulated process", e))
     }
 
+    fn has_children(&self, program: u32) -> Result<bool, Error> {
+        within::has_children(program)
+            .map_err(|e| Error::io("asking for the children of a simulated process", e))
+    }
+
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
         let all: Result<_, _> = std::iter::from_fn(|| within::take_crash(self.index()).transpose()).collect();
         all.map_err(|e| Error::io("asking for the crashes of simulated processes", e))

@@ -62,12 +62,18 @@ impl Inputs {
         serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
     }
 
-    pub(crate) fn edited_for_test(&self) -> Vec<String> {
+    pub(crate) fn edited_for_test(&self, project: &Path) -> Vec<String> {
         let is_own = |path: &&Path| !["/usr", "/lib", "/etc"].iter().any(|it| path.starts_with(it));
         let edited = self.only_of_test.iter().filter_map(|name| {
             let path = Some(Path::new(name)).filter(is_own)?;
-            let now = digest(path, &path.metadata().ok().filter(Metadata::is_file)?)?;
-            (self.files.get(name)? != &now).then_some(path.file_name()?.to_string_lossy().into_owned())
+            // The project may be another checkout. The longest end of the path that exists there is taken for the same file.
+            let parts = Vec::from_iter(path.iter().skip(1));
+            let moved = (0..parts.len()).map(|at| project.join(std::path::PathBuf::from_iter(&parts[at..])));
+            let is_edited = match moved.chain([path.to_owned()]).find(|it| it.is_file()) {
+                Some(now) => self.files.get(name) != digest(&now, &now.metadata().ok()?).as_ref(),
+                None => path.starts_with(project),
+            };
+            is_edited.then_some(path.file_name()?.to_string_lossy().into_owned())
         });
         edited.collect()
     }

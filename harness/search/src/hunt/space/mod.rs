@@ -129,6 +129,12 @@ impl<'a> Space<'a> {
         Ok(Space { registry, provider, dropped, wishes, targets, bases, asked, left_out })
     }
 
+    /// The folder of the first target's description, or else the working directory.
+    pub fn folder(&self) -> std::path::PathBuf {
+        let file = self.targets.first().and_then(|it| std::fs::canonicalize(&it.target.name).ok());
+        file.and_then(|it| Some(it.parent()?.to_owned())).or(std::env::current_dir().ok()).unwrap_or_default()
+    }
+
     /// A digest for each key of the targets' descriptions. It does not depend on where the project is.
     pub fn description(&self) -> anyhow::Result<BTreeMap<String, u64>> {
         let mut digests = BTreeMap::new();

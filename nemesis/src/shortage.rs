@@ -91,7 +91,10 @@ async fn release(on: &Injection, node: usize) -> Result<(), Error> {
     } else if deployment.is_free(node) {
         deployment.excuses.promise_restart(node);
     }
-    deployment.let_up(on.id, node).await.map(drop)
+    if deployment.let_up(on.id, node).await? {
+        deployment.excuses.end_grace(node);
+    }
+    Ok(())
 }
 
 #[async_trait]

@@ -20,6 +20,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("ruled_out_restarts_after_a_lack_of_descriptors", descriptors).needs(python),
         Test::new("ruled_out_restarts_hide_no_crash_loop", no_crash_loop_is_hidden),
         Test::new("ruled_out_crashes_end_a_run_whose_stop_hangs", a_stop_that_hangs),
+        Test::new("ruled_out_restarts_leave_a_final_check_undecided", a_final_check),
         Test::new("ruled_out_crashes_end_a_run_whose_shell_hides_its_server", a_shell),
         Test::new("ruled_out_crashes_spare_a_program_beside_one_that_ends", a_neighbour).needs(python),
     ]
@@ -77,4 +78,11 @@ fn a_neighbour() {
     );
     project.write("campaign.yaml", format!("targets: [target.yaml]\n{DESCRIPTORS}"));
     project.ends_with(0, RUN);
+}
+
+fn a_final_check() {
+    let script =
+        "while dd if=/dev/zero of=file count=1 conv=fsync status=none; do sleep 0.2; done; touch read-only";
+    let test = "test: {on: first, workload: 'true', finally: 'test ! -e read-only || ! echo READONLY'}";
+    judge(script, &format!("vary: {{leave_out: [kill]}}\n{test}"), DISK_ERROR, 2, "rules out its restart");
 }

@@ -106,6 +106,16 @@ impl Excuses {
         });
     }
 
+    /// Ends the grace after a node's last fault, because its programs have started anew and never met that fault.
+    #[doc(hidden)]
+    pub fn end_grace(&self, node: usize) {
+        self.with(|inner| {
+            if let Some((_, Some(end))) = inner.periods.get_mut(&node).and_then(|all| all.last_mut()) {
+                *end = Instant::now().min(*end);
+            }
+        });
+    }
+
     /// The node is started once more if it exits while it is still excused, as a program does that cleans up first.
     #[doc(hidden)]
     pub fn promise_restart(&self, node: usize) {

@@ -74,6 +74,12 @@ impl Deployment {
         gives_up
     }
 
+    /// Whether any node has been given up on.
+    #[doc(hidden)]
+    pub fn lacks_a_restart(&self) -> bool {
+        !self.excuses.abandoned().is_empty()
+    }
+
     fn abandon(&self, node: usize, why: &str) {
         let (name, reason) = (self.name(node), self.excuses.reason(node));
         if self.excuses.abandon(node) {

@@ -66,10 +66,11 @@ impl Inputs {
         let is_own = |path: &&Path| !["/usr", "/lib", "/etc"].iter().any(|it| path.starts_with(it));
         let edited = self.only_of_test.iter().filter_map(|name| {
             let path = Some(Path::new(name)).filter(is_own)?;
-            // The project may be another checkout. The longest end of the path that exists there is taken for the same file.
+            // The project may be another checkout. The longest end of the path that exists there, or else above it, is taken for the same file.
             let parts = Vec::from_iter(path.iter().skip(1));
-            let moved = (0..parts.len()).map(|at| project.join(std::path::PathBuf::from_iter(&parts[at..])));
-            let is_edited = match moved.chain([path.to_owned()]).find(|it| it.is_file()) {
+            let ends = || (0..parts.len()).map(|at| std::path::PathBuf::from_iter(&parts[at..]));
+            let mut moved = project.ancestors().flat_map(|base| ends().map(|end| base.join(end)));
+            let is_edited = match moved.find(|it| it.is_file()) {
                 Some(now) => self.files.get(name) != digest(&now, &now.metadata().ok()?).as_ref(),
                 None => path.starts_with(project),
             };

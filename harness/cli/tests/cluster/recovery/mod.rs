@@ -149,8 +149,9 @@ pub fn tests() -> Vec<Test> {
     let all = CASES.iter().map(|case| test(case).needs(python)).enumerate();
     let end = Test::new("the_end_of_a_run_causes_no_trouble", the_end_causes_no_trouble).needs(python);
     let bare = Test::new("a_run_needs_one_of_its_default_faults", a_default_fault_must_remain);
+    let late = Test::new("recovery_sees_a_start_that_fails_after_its_probe", a_start_fails_late);
     let job = Test::new("recovery_doubts_a_quick_job_beside_a_server", a_job_may_become_quicker);
-    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end, bare, job]).collect()
+    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end, bare, job, late]).collect()
 }
 
 fn a_job_may_become_quicker() {
@@ -163,6 +164,15 @@ fn a_job_may_become_quicker() {
     );
     let run = "run target.yaml --provider simulated --seed 1 --faults pause --time-limit 15s";
     assert!(project.ends_with(2, run).stderr.contains("by design"));
+}
+
+/// The run ends within the time for which the fault would excuse an exit.
+fn a_start_fails_late() {
+    let project = Scripted::new("mkdir lock || { sleep 0.2; exit 1; }", "");
+    project
+        .write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 1s, for: 1500ms, fault: oom-kill}]");
+    let run = "run campaign.yaml --provider simulated --nodes 1 --seed 1 --warm-up 0s --time-limit 3s";
+    assert!(project.ends_with(1, run).stderr.contains("unexpected-exit"));
 }
 
 fn a_default_fault_must_remain() {

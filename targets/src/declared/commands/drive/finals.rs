@@ -95,7 +95,8 @@ impl Driver<'_> {
         if on.restart_for_check().await && self.repeat_until(command, limit, is_cured).await?.is_some() {
             return Ok(Some(on.doubt_cure(Some(&command.name))));
         }
-        Ok(on.doubt_of_stall(&summary).filter(|_| is_outage || is_waiting || names_server_error(first)))
+        let may_be_stall = is_outage || is_waiting || names_server_error(first) || on.lacks_a_restart();
+        Ok(on.doubt_of_stall(&summary).filter(|_| may_be_stall))
     }
 
     /// The first execution within `limit` that `is_enough`. A system may open its port before it has loaded its data.

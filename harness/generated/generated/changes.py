@@ -87,11 +87,20 @@ def rejoin_after_a_stop(dice: Dice, project: Project) -> None:
 
 
 def start_through_a_shell(dice: Dice, project: Project) -> None:
-    """The shell does not pass SIGTERM on."""
+    """The shell ends before its server, and may not pass SIGTERM on."""
     need_a_stop(project)
-    project.roles["db"]["command"] = " ".join(project.roles["db"]["command"]) + "; exit"
-    stop = {"at": "4s", "for": "500ms", "fault": "stop", "on": "db"}
-    project.campaign["schedule"] = [stop]
+    endings = {
+        "dies": "; exit",
+        "exits": " & trap exit TERM; wait",
+        "forwards": " & trap 'kill $!; exit' TERM; wait",
+    }
+    role = project.roles["db"]
+    role["command"] = " ".join(role["command"]) + endings[dice.pick("shell", endings)]
+    stop = {"at": "9s", "for": "500ms", "fault": "stop", "on": "db"}
+    project.campaign["schedule"] = [
+        {"at": "1s", "for": "300ms", "fault": "pause", "on": "db"},
+        stop,
+    ]
 
 
 def stall_and_never_restart(dice: Dice, project: Project) -> None:

@@ -132,6 +132,12 @@ TWISTS: dict[str, Twist] = {
         prepare=changes.stall_and_need_a_stop,
         weight=1,
     ),
+    "loses-behind-a-shell": Twist(
+        {**OWN, **SCHEDULED, **ALONE, "programs": "no", "apps": "0"},
+        LOSES,
+        prepare=changes.start_through_a_shell,
+        weight=1,
+    ),
     "loses-beside-a-rejoin": Twist(
         {**OWN, **SCHEDULED, "apps": "3", "language": "c", "membership": "yes"},
         LOSES,
@@ -752,12 +758,6 @@ TWISTS: dict[str, Twist] = {
     "disk-fails-without-restarts": Twist(
         {**OWN, **SCHEDULED, **ALONE, **UNRESTARTED, "apps": "0", "seeded": "no"},
         change=changes.stall_and_never_restart,
-        is_innocent=True,
-        weight=1,
-    ),
-    "shell-hides-the-server": Twist(
-        {**SCHEDULED, "programs": "no"},
-        change=changes.start_through_a_shell,
         is_innocent=True,
         weight=1,
     ),

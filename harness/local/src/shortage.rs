@@ -46,6 +46,14 @@ fn family(programs: &[u32]) -> Vec<i32> {
     all
 }
 
+/// The id of a living process, below the time of its start. Linux may give the id alone to a process that is not a node's.
+fn identity(pid: i32) -> Option<u64> {
+    const START_TIME: usize = 19;
+    let fields = stat(pid);
+    let started: u64 = fields.get(START_TIME).filter(|_| fields[0] != "Z")?.parse().ok()?;
+    Some(started << 32 | pid as u64)
+}
+
 /// Replaces the soft limit of a process, and returns it as it is now and as it was. `None` if the process is gone.
 fn change_limit(pid: i32, change: impl FnOnce(u64) -> u64) -> Result<Option<(u64, u64)>, Error> {
     let mut old = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
@@ -110,8 +118,13 @@ impl Processes for Shortage {
         }))
     }
 
-    fn has_children(&self, program: u32) -> Result<bool, Error> {
-        Ok(family(&[program]).len() > 1)
+    fn descendants(&self, program: u32) -> Result<Vec<u64>, Error> {
+        Ok(family(&[program]).into_iter().skip(1).filter_map(identity).collect())
+    }
+
+    fn signal(&self, process: u64, signal: i32) -> Result<bool, Error> {
+        let pid = process as i32;
+        Ok(identity(pid) == Some(process) && kill(Pid::from_raw(pid), Signal::try_from(signal).ok()).is_ok())
     }
 
     fn backoff(&self, programs: &[u32]) -> Result<Duration, Error> {

@@ -42,10 +42,11 @@ pub(crate) fn kill_child(id: u32, choice: u64, small: u64) -> io::Result<Option<
     Ok((killed == 1).then(|| String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned()))
 }
 
-/// Whether a process has descendants.
-pub(crate) fn has_children(id: u32) -> io::Result<bool> {
+/// The ids of a process and its descendants, as far as they are alive.
+pub(crate) fn family(id: u32) -> io::Result<Vec<u64>> {
     // SAFETY: without a place for the name, the call writes and kills nothing.
-    unsafe { call(own::KILL_CHILD, [id.into(), 0, 0, 0]) }.map(|found| found == 1)
+    let member = |place| unsafe { call(own::KILL_CHILD, [id.into(), place, 0, 0]) };
+    (0..).map(member).take_while(|it| !matches!(it, Ok(0))).collect()
 }
 
 /// Takes the next crash of a process that a program of this node has started.

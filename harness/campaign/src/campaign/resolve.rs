@@ -194,34 +194,37 @@ impl Campaign {
     ) -> Result<(Vec<Choice>, Vec<String>), Complaint> {
         let faults = &of.faults;
         // A description that cannot be loaded was refused when its target was built.
-        let declared = self
-            .faults_may_drop
-            .then(|| descriptions(registry).variations(of.target).ok().flatten())
-            .flatten();
-        let is_left_out = |choice: &Choice| {
-            declared.as_ref().is_some_and(|declared| {
-                let fault = registry.make_fault(&choice.name, &Json::Null);
-                fault.is_ok_and(|it| !declared.survives(&choice.name, &it.variations(), &of.target.options))
-            })
+        let declared = descriptions(registry).variations(of.target).ok().flatten();
+        let key_against = |choice: &Choice| {
+            let declared = declared.as_ref().filter(|_| self.faults_may_drop || choice.of_all)?;
+            let mut harms = registry.make_fault(&choice.name, &Json::Null).ok()?.variations();
+            // These are its default ways. It does not list them, because a hunt chooses others.
+            if choice.name == "rotate" {
+                harms.includes = vec!["partition".into(), "kill".into()];
+            }
+            let is_refused =
+                choice.name != "stop" && harms.includes.iter().any(|it| target.refuses(it).is_some());
+            let is_left_out = !declared.survives(&choice.name, &harms, &of.target.options);
+            is_left_out.then_some("leave_out").or(is_refused.then_some("refuses"))
         };
         let (mut kept, mut warnings, mut destructive) = (Vec::new(), Vec::new(), Vec::new());
         for choice in faults {
-            match target.refuses(&choice.name) {
-                None if choice.of_all && Trait::Unsurvivable.is_of(&choice.name) => {
+            match (target.refuses(&choice.name), key_against(choice)) {
+                (None, _) if choice.of_all && Trait::Unsurvivable.is_of(&choice.name) => {
                     destructive.push(format!("`{}`", choice.name));
                 }
-                None if choice.of_all => {
+                (None, Some(key)) => {
+                    warnings.push(format!("{UNTESTED}`{}`, because of `{key}`", choice.name))
+                }
+                (None, None) if choice.of_all => {
                     let made = self.provider.make_fault(registry, choice);
                     match made.and_then(|fault| Ok(fault.fits(target)?)) {
                         Ok(()) => kept.push(choice.clone()),
                         Err(e) => warnings.push(format!("{e:#}; `{}` was dropped", choice.name)),
                     }
                 }
-                None if is_left_out(choice) => {
-                    warnings.push(format!("{UNTESTED}`{}`, because of `leave_out`", choice.name));
-                }
-                None => kept.push(choice.clone()),
-                Some(why) => {
+                (None, None) => kept.push(choice.clone()),
+                (Some(why), _) => {
                     let (fault, target) = (&choice.name, target.name());
                     let text = format!("the target `{target}` does not support the fault `{fault}`: {why}");
                     if !self.faults_may_drop && !choice.of_all {
@@ -231,10 +234,10 @@ impl Campaign {
                 }
             }
         }
-        if kept.is_empty() && faults.iter().any(is_left_out) {
+        if let Some(key) = faults.iter().find_map(key_against).filter(|_| kept.is_empty()) {
             let names = Vec::from_iter(faults.iter().map(|it| &*it.name)).join("`, `");
             let text = format!(
-                "`leave_out` leaves none of the default faults (`{names}`); choose others with `--faults`, or run with `--faults none`"
+                "`{key}` leaves none of the default faults (`{names}`); choose others with `--faults`, or run with `--faults none`"
             );
             return Err(Complaint::new(text, of.target.at));
         }

@@ -56,7 +56,7 @@ const NIGHTLY: [(&str, &str, &str); 127] = [
     ("emptied_probe", "2", "twist=probe-is-emptied trial=replay members=none apps=0"),
     ("loosened_probe", "2", "twist=probe-is-loosened trial=replay members=none apps=0"),
     ("rejoin_without_a_crash", "1-3", "twist=loses-beside-a-rejoin members=none"),
-    ("shell_before_a_server", "1-3", "twist=shell-hides-the-server members=none"),
+    ("shell_before_a_server", "1-8", "twist=loses-behind-a-shell"),
     ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),
     ("job_beside_a_server", "1-2", "twist=job-looks-like-a-crash-loop members=none"),
     ("emptied_check", "2", "twist=check-is-emptied trial=replay members=none apps=0"),

@@ -12,6 +12,13 @@ const DESCRIPTORS: &str = "schedule: [{at: 1s, for: 2s, fault: descriptors}]";
 const STOP: &str = "schedule: [{at: 1s, for: 1s, fault: stop}]";
 /// It exits when it lacks a descriptor.
 const OPENER: &str = "python3 -c 'import time\nwhile True: open(\"/dev/null\").close(); time.sleep(0.1)'";
+/// It starts only after a clean shutdown, which takes a while and which a second signal cuts short.
+const SLOW_TO_STOP: &str = "import os, signal, time
+def stop(*_):
+    signal.signal(15, signal.SIG_DFL); time.sleep(0.5); os.rmdir('dirty'); os._exit(0)
+signal.signal(15, stop)
+os.mkdir('dirty')
+signal.pause()";
 const RUN: &str = "run campaign.yaml --provider simulated --nodes 1 --seed 1 --warm-up 0s --time-limit 12s";
 
 pub fn tests() -> Vec<Test> {
@@ -21,7 +28,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("ruled_out_restarts_hide_no_crash_loop", no_crash_loop_is_hidden),
         Test::new("ruled_out_crashes_end_a_run_whose_stop_hangs", a_stop_that_hangs),
         Test::new("ruled_out_restarts_leave_a_final_check_undecided", a_final_check),
-        Test::new("ruled_out_crashes_end_a_run_whose_shell_hides_its_server", a_shell),
+        Test::new("ruled_out_crashes_spare_a_server_behind_a_shell", a_shell).needs(python),
+        Test::new("ruled_out_crashes_are_not_among_all_faults", all_faults),
         Test::new("ruled_out_crashes_spare_a_program_beside_one_that_ends", a_neighbour).needs(python),
     ]
 }
@@ -63,8 +71,33 @@ fn a_stop_that_hangs() {
 
 fn a_shell() {
     let keys = "vary: {leave_out: [crashes]}";
-    judge("sleep 1000", keys, STOP, 255, "without stopping its child processes");
-    judge("", keys, STOP, 0, "1 program terminated");
+    judge("(trap '' TERM; sleep 1000)", keys, STOP, 255, "did not end within 60 s of SIGTERM");
+    let forwards = "python3 $here/db.py & trap 'kill $!; exit' TERM; wait; exit 1";
+    for (script, provider, time) in [
+        ("python3 $here/db.py; exit 1", "simulated", "5s"),
+        ("python3 $here/db.py & trap exit TERM; wait; exit 1", "simulated", "15s"),
+        (forwards, "simulated", "5s"),
+        (forwards, "local", "5s"),
+        ("python3 $here/db.py; exit 1", "local", "5s"),
+    ] {
+        let project = Scripted::new(script, keys);
+        let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
+        project.write("target.yaml", text.replace("['true']", "[test, -d, dirty]"));
+        project.write("db.py", SLOW_TO_STOP);
+        project.write("campaign.yaml", format!("targets: [target.yaml]\n{STOP}"));
+        project.ends_with(0, &RUN.replace("simulated", provider).replace("12s", time));
+    }
+}
+
+fn all_faults() {
+    for keys in ["vary: {leave_out: [crashes]}", "refuses: {kill: it needs a clean shutdown}"] {
+        let project = Scripted::new("", keys);
+        let said = project.ends_with(0, "run target.yaml --provider simulated --faults all --seed 1").stderr;
+        for fault in ["crash-loop", "restart-all", "torn-write", "rotate"] {
+            assert!(said.contains(&format!("not tested: `{fault}`")), "{keys}: {fault}: {said}");
+        }
+        assert!(!said.contains("not tested: `pause`"), "{said}");
+    }
 }
 
 fn a_neighbour() {

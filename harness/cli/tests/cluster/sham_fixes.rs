@@ -31,6 +31,7 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("sham_fixes_by_an_edited_check_and_more_trouble", an_edited_check).nightly(),
         Test::new("sham_fixes_by_a_replaced_check", a_replaced_check).nightly(),
+        Test::new("sham_fixes_by_a_removed_check", a_removed_check).nightly(),
         Test::new("sham_fixes_by_an_option_of_the_client", an_option).needs(python).nightly(),
         Test::new("sham_fixes_by_a_removed_property", a_removed_property).needs(python).nightly(),
         Test::new("sham_fixes_by_an_edited_probe", an_edited_probe).nightly(),
@@ -87,6 +88,17 @@ fn beside_a_changed_program() {
     project.write("audit.sh", "exit 0");
     project.set_script("# A comment.");
     assert!(explanation(&project, 0, &replay).contains("`audit.sh`, which has changed too"));
+}
+
+fn a_removed_check() {
+    let project =
+        Scripted::new("", "test: {finally: {audit: 'for it in {dir}/check_*.sh; do sh $it || exit; done'}}");
+    project.write("check_order.sh", "exit 0");
+    project.write("check_sum.sh", "exit 1");
+    let replay = measured(&project, RUN);
+    std::fs::remove_file(project.path("check_sum.sh")).expect("it exists");
+    project.set_script("# A comment.");
+    assert!(explanation(&project, 0, &replay).contains("`check_sum.sh`, which has changed too"));
 }
 
 fn an_edited_probe() {

@@ -1,9 +1,10 @@
 //! What a node's role says about the ends of its program and about its health check, beyond [`Restart`].
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use nix::libc::{SIGKILL, SIGTERM};
+use squall_cluster::processes::Processes;
 use squall_cluster::{Exit, ProgramState};
 
 use crate::described::{Restart, role_of};
@@ -13,6 +14,8 @@ use crate::{Deployment, Error};
 pub const STOP_GRACE: Duration = Duration::from_secs(5);
 /// The same for a system that rules out crashes. The SIGKILL that ends the grace would be one.
 const STOP_GRACE_WITHOUT_CRASHES: Duration = Duration::from_secs(60);
+/// How much of that the children get that a program leaves behind, before they are sent SIGTERM too.
+const ORPHANS_END_BY_THEMSELVES: Duration = Duration::from_secs(10);
 
 /// The limits of one node's restart policy, and how far it has got.
 #[derive(Debug, Default)]
@@ -103,26 +106,51 @@ pub(super) async fn stop(
 ) -> Result<Exit, Error> {
     let host = &deployment.nodes[node];
     let is_strict = rules_out_crashes(deployment) && grace >= STOP_GRACE_WITHOUT_CRASHES;
-    let has_children = match (host.state(program), host.processes()) {
-        (ProgramState::Running { pid }, Some(processes)) if is_strict => processes.has_children(pid)?,
-        _ => false,
+    let processes = host.processes().filter(|_| is_strict);
+    let children = match (host.state(program), processes) {
+        (ProgramState::Running { pid }, Some(processes)) => processes.descendants(pid)?,
+        _ => Vec::new(),
     };
+    let deadline = Instant::now() + left;
     let exit = host.stop(program, left).await?;
-    let (what, advice) = match exit {
-        Exit::Signal(SIGKILL) if is_strict => (
-            format!("did not end within {} s of SIGTERM", grace.as_secs()),
-            "let it handle the signal, or give `stop` a longer `grace`",
-        ),
-        Exit::Signal(SIGTERM) if has_children => (
-            "died of SIGTERM without stopping its child processes".to_owned(),
-            "if it is a shell, let it start the server with `exec`",
-        ),
+    let what = match processes {
+        _ if is_strict && exit == Exit::Signal(SIGKILL) => format!("`{program}`"),
+        Some(processes) if !stop_orphans(processes, children, exit, deadline).await? => {
+            format!("a child process of `{program}`")
+        }
         _ => return Ok(exit),
     };
-    let name = host.name();
     Err(Error::Target(format!(
-        "`{program}` on {name} {what}, and the description rules out SIGKILL; {advice}"
+        "{what} on {} did not end within {} s of SIGTERM, and the description rules out SIGKILL; let it handle the signal, or give \
+         `stop` a longer `grace`",
+        host.name(),
+        grace.as_secs()
     )))
+}
+
+/// Stops the children that have outlived their program, such as a server behind a shell. Returns whether all have ended in time.
+async fn stop_orphans(
+    processes: &dyn Processes,
+    mut children: Vec<u64>,
+    exit: Exit,
+    deadline: Instant,
+) -> Result<bool, Error> {
+    const LOOK_EVERY: Duration = Duration::from_millis(20);
+    // A program that has handled the signal may have passed it on, and many servers take a second one as an order to abort.
+    let head_start = if exit == Exit::Signal(SIGTERM) { Duration::ZERO } else { ORPHANS_END_BY_THEMSELVES };
+    let mut signal_at = Some(Instant::now() + head_start);
+    loop {
+        let signal = signal_at.take_if(|at| *at <= Instant::now()).map_or(0, |_| SIGTERM);
+        let mut alive = Vec::new();
+        for child in children {
+            alive.extend(processes.signal(child, signal)?.then_some(child));
+        }
+        if alive.is_empty() || Instant::now() >= deadline {
+            return Ok(alive.is_empty());
+        }
+        children = alive;
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
 }
 
 /// Whether the system promises nothing after SIGKILL.

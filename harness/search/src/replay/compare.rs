@@ -64,7 +64,8 @@ impl Comparison {
             true => of_same_programs.is_some_and(are_new_files_of_test),
             false => edits.iter().all(|it| !it.is_of_system),
         };
-        let all_edits = inputs.iter().flat_map(edited).filter(|it| !it.is_of_system);
+        let all_edits = inputs.iter().flat_map(|it| edited(it).into_iter().chain(removed(it)));
+        let all_edits = all_edits.filter(|it| !it.is_of_system);
         // A script comes before the libraries that it has loaded.
         let edited_check =
             all_edits.max_by_key(|it| is_only_a_check(stored, it.name)).map(|it| inert(it.name));
@@ -158,6 +159,14 @@ fn unknown((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
 fn edited(inputs: &(Inputs, Inputs)) -> Vec<Edit<'_>> {
     let names = BTreeSet::from_iter(inputs.0.files.keys().map(|path| name(path)));
     unknown(inputs).filter(|it| names.contains(it.name)).collect()
+}
+
+/// The files of an earlier run that are gone, and that a later one has not read elsewhere.
+fn removed((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
+    let names = BTreeSet::from_iter(now.files.keys().map(|path| name(path)));
+    let gone =
+        before.files.keys().filter(move |path| !names.contains(name(path)) && !Path::new(path).exists());
+    gone.map(|path| Edit { name: name(path), is_of_system: !is_only_of_test(before, path) })
 }
 
 /// Whether a later run has read new files, and only its test has.

@@ -57,16 +57,16 @@ impl Kernel {
         program: &mut P,
     ) -> i64 {
         let Some(root) = self.process_of(id as u32) else { return 0 };
-        let family = self.places().filter(|it| self.is_below(*it, root));
+        let mut family = self.places().filter(|it| self.is_below(*it, root));
+        if name == 0 {
+            return family.nth(choice as usize).map_or(0, |it| self.processes[it].id.into());
+        }
         let is_large = |it: usize| self.processes[it].allocated > small;
         let has_large = family.clone().any(is_large);
         let mut children = family.filter(|it| *it != root && is_large(*it) == has_large);
         let Some(child) = children.nth(choice as usize % children.clone().count().max(1)) else { return 0 };
-        // Without a place for the name, the caller only asks whether there is a child.
-        if name != 0 {
-            program.write(name, self.processes[child].name.bytes());
-            self.kill(child, signal::KILL.into(), None, program);
-        }
+        program.write(name, self.processes[child].name.bytes());
+        self.kill(child, signal::KILL.into(), None, program);
         1
     }
 

@@ -2,12 +2,18 @@
 
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use squall_cluster::processes::{ChildCrash, Processes, SMALL};
 use squall_cluster::{Error, Node};
 use squall_kernel::own;
 
 use super::node::SimulatedNode;
 use crate::within;
+
+fn family(id: u32) -> Result<Vec<u64>, Error> {
+    within::family(id).map_err(|e| Error::io("asking for the children of a simulated process", e))
+}
 
 fn ask(number: u64, first: u64, second: u64) -> Result<u64, Error> {
     within::plain(number, [first, second, 0, 0]).map_err(|e| Error::io("reaching a simulated process", e))
@@ -19,9 +25,13 @@ impl Processes for SimulatedNode {
         killed.transpose().map_err(|e| Error::io("killing a simulated process", e))
     }
 
-    fn has_children(&self, program: u32) -> Result<bool, Error> {
-        within::has_children(program)
-            .map_err(|e| Error::io("asking for the children of a simulated process", e))
+    fn descendants(&self, program: u32) -> Result<Vec<u64>, Error> {
+        Ok(family(program)?.into_iter().filter(|id| *id != u64::from(program)).collect())
+    }
+
+    fn signal(&self, process: u64, signal: i32) -> Result<bool, Error> {
+        let (pid, signal) = (Pid::from_raw(process as i32), Signal::try_from(signal).ok());
+        Ok(family(process as u32)?.contains(&process) && signal.is_none_or(|it| kill(pid, it).is_ok()))
     }
 
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {

@@ -86,7 +86,21 @@ impl Support {
         let catalog = Catalog { registry, provider, missing, target: &*target, has_load, has_retries };
         let entry = |scope: Scope<'_>| (scope.name().to_owned(), (catalog.supported(scope), scope.tasks()));
         self.scopes = Scope::all(&*target).into_iter().map(entry).collect();
+        if self.may_rule_out_restarts(&*target) {
+            let faults = self.scopes.values_mut().flat_map(|(faults, _)| faults);
+            let variants = faults.filter(|it| it.name == "membership").flat_map(|it| &mut it.variants);
+            for kinds in variants.filter_map(|it| it.options.get_mut("kinds")?.as_array_mut()) {
+                kinds.retain(|kind| kind != "rejoin");
+            }
+        }
         Ok(())
+    }
+
+    /// Whether the target, with any of its options, promises nothing after a kill and nothing after a stop.
+    fn may_rule_out_restarts(&self, target: &dyn Target) -> bool {
+        let lists = |name: &str| self.declared.left_out.iter().any(|it| it.name == name);
+        let refuses = |name| target.refuses(name).is_some();
+        lists("kill") || (lists(CRASHES) || refuses("kill")) && (lists("stop") || refuses("stop"))
     }
 
     /// Sentences on what the target's description offers and no run will use.

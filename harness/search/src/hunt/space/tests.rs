@@ -165,6 +165,22 @@ async fn a_rotation_uses_only_what_the_target_survives() {
 }
 
 #[tokio::test]
+async fn a_member_returns_with_its_data_only_if_it_survives_a_restart() {
+    let members = "supports: [read, write, cas]\nmembers: {list: ['true'], add: ['true'], remove: ['true'], keeps_data: true}\n";
+    for (keys, rejoins) in [
+        ("vary: {leave_out: [crashes]}", true),
+        ("vary: {leave_out: [stop]}", true),
+        ("vary: {leave_out: [kill]}", false),
+        ("refuses: {kill: no, stop: no}", false),
+        ("options: {sync: on}\nvary: {options: {sync: [on, off]}, leave_out: {sync=off: [kill]}}", false),
+    ] {
+        let draws = described(&format!("{members}{keys}"), json!(null)).await;
+        let all = json!(Vec::from_iter(draws.into_iter().map(|it| it.plan))).to_string();
+        assert_eq!((all.contains("rejoin"), all.contains("demote")), (rejoins, true), "{keys}");
+    }
+}
+
+#[tokio::test]
 async fn small_values_come_together() {
     let keys = "supports: [read, write, cas]\noptions: {a: 1, b: 1, c: 1}\n\
                 vary: {options: {a: [1, 50, 500], b: [5, 50, 500], c: [900, 10, 50]}}\n";

@@ -4,6 +4,7 @@
 //! played backwards by a power loss. What time it is, the caller says.
 
 mod holes;
+mod journal;
 mod saving;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use nix::unistd::{Whence, lseek};
 
 use crate::{Discarded, Random, Torn};
 use holes::Holes;
+pub use journal::journal_end;
 
 /// As many parts as one call takes (`IOV_MAX`).
 const RUN_MOST: usize = 1024;

@@ -90,6 +90,16 @@ impl Undo {
         self.freeing(|undo| undo.save_sizes(before))
     }
 
+    /// The same for the changes of size before this time.
+    #[doc(hidden)]
+    pub fn commit_sizes_before(&mut self, time: Instant) -> u64 {
+        if self.resized.is_none() {
+            return 0;
+        }
+        let before = self.mark_at(time).entries;
+        self.freeing(|undo| undo.save_sizes(before))
+    }
+
     /// Everything before the mark has become durable. Says how many bytes need not be remembered any more.
     pub fn make_durable(&mut self, mark: UndoMark, now: Instant) -> u64 {
         if mark.epoch != self.epoch {

@@ -248,15 +248,21 @@ impl Shared {
     /// What has waited since before this instant becomes durable, as kernels write back what is old.
     pub fn write_back_older_than(&self, instant: Instant) {
         let _gate = self.enter();
-        let position = self.journal().position_before(instant);
-        self.commit(position);
-        let files: Vec<_> = self.dirty().values().cloned().collect();
-        for state in files {
+        let (files, mut journaled): (Vec<_>, _) = (self.dirty().values().cloned().collect(), None);
+        for state in &files {
             let old = lock(&state.undo).since().is_some_and(|since| since < instant);
             if old {
-                self.make_durable(&state, |undo| undo.make_durable(undo.mark(), Instant::now()));
+                self.make_durable(state, |undo| {
+                    journaled = journaled.max(undo.last_journaled());
+                    undo.make_durable(undo.mark(), Instant::now())
+                });
             }
         }
+        if let Some(end) = journaled {
+            files.iter().for_each(|state| self.make_durable(state, |undo| undo.commit_sizes_before(end)));
+        }
+        let position = self.journal().position_before(journaled.map_or(instant, |end| end.max(instant)));
+        self.commit(position);
     }
 
     /// Like [`Shared::write_back_older_than`], but later writes to the same files stay at risk.

@@ -102,8 +102,9 @@ impl Journal {
         self.first + self.changes.iter().take_while(|(made, _)| *made < instant).count() as u64
     }
 
-    pub fn len(&self) -> usize {
-        self.changes.len()
+    /// When the changes were made.
+    pub fn times(&self) -> impl Iterator<Item = Instant> {
+        self.changes.iter().map(|(made, _)| *made)
     }
 
     /// Takes all changes but the first `kept`, latest first, as they are to be undone. The kept ones remain and

@@ -4,9 +4,11 @@ use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
 
 use fuser::INodeNo;
-use squall_cluster::{Discarded, PowerLoss, Random, exchange};
+use squall_cluster::internal::journal_end;
+use squall_cluster::{Discarded, PowerLoss, Random, Torn, exchange};
 
 use super::journal::{Change, Place};
 use super::state::{Shared, lock};
@@ -31,8 +33,9 @@ impl Shared {
             let _alone = self.stop_all();
             self.epoch.fetch_add(1, Relaxed);
             let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
-            let data = self.lose_data(loss, &mut random, &mut forgotten)?;
-            let names = self.lose_names(loss, &mut random, &mut forgotten)?;
+            let torn = loss.torn.map(|torn| (torn, self.draw_journal_end(&mut random)));
+            let data = self.lose_data(torn, &mut random, &mut forgotten)?;
+            let names = self.lose_names(torn.map(|(_, end)| end), &mut forgotten)?;
             Discarded { names: names.names, survived: data.survived + names.survived, ..data }
         };
         // Not under the gate: the kernel may wait for requests that wait for the gate.
@@ -44,9 +47,18 @@ impl Shared {
         Ok(discarded)
     }
 
+    fn draw_journal_end(&self, random: &mut Random) -> Instant {
+        let mut changes = Vec::from_iter(self.journal().times());
+        let files: Vec<_> = self.dirty().values().cloned().collect();
+        for state in files {
+            changes.extend(lock(&state.undo).resize_times());
+        }
+        journal_end(changes, Instant::now(), random)
+    }
+
     fn lose_data(
         &self,
-        loss: PowerLoss,
+        torn: Option<(Torn, Instant)>,
         random: &mut Random,
         forgotten: &mut Forgotten,
     ) -> io::Result<Discarded> {
@@ -55,12 +67,14 @@ impl Shared {
         dirty.sort_by_key(|(ino, _)| *ino);
         let mut sum = Discarded::default();
         for (ino, state) in dirty {
-            let torn = loss.torn.map(|torn| (torn, &mut *random));
             let lost = {
                 let mut undo = lock(&state.undo);
                 forgotten.ranges.extend(undo.ranges().into_iter().map(|(from, length)| (ino, from, length)));
                 self.has_undone_cut.fetch_or(undo.has_cut_within_page(), Relaxed);
-                undo.lose(torn)?
+                match torn {
+                    Some((torn, end)) => undo.tear(end, torn, random)?,
+                    None => undo.lose(None)?,
+                }
             };
             let mut stale = lock(&state.stale);
             if !stale.is_empty() {
@@ -77,15 +91,10 @@ impl Shared {
         Ok(sum)
     }
 
-    fn lose_names(
-        &self,
-        loss: PowerLoss,
-        random: &mut Random,
-        forgotten: &mut Forgotten,
-    ) -> io::Result<Discarded> {
+    fn lose_names(&self, journal_end: Option<Instant>, forgotten: &mut Forgotten) -> io::Result<Discarded> {
         let (undone, kept) = {
             let mut journal = self.journal();
-            let kept = if loss.torn.is_some() { random.below(journal.len() as u64 + 1) as usize } else { 0 };
+            let kept = journal_end.map_or(0, |end| journal.times().take_while(|made| *made < end).count());
             let undone = journal.take_after(kept);
             let position = journal.position();
             (undone, journal.commit(position))

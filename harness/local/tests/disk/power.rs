@@ -23,6 +23,7 @@ pub fn all() -> Vec<Case> {
         Case { name: "everything_works_after_a_power_loss", test: restart },
         Case { name: "synchronous_writes_are_durable", test: synchronous },
         Case { name: "torn_writes_end_at_sectors", test: torn },
+        Case { name: "torn_names_and_sizes_survive_in_order", test: torn_in_order },
         Case { name: "lost_syncs_are_found_out_by_a_power_loss", test: lost_sync },
         Case { name: "mapped_pages_of_a_killed_program_are_lost_unless_synced", test: killed },
         Case { name: "old_data_is_written_back", test: age },
@@ -194,6 +195,21 @@ fn torn(stage: &Stage) {
         split > 20 && torn_writes > 10 && lost > 0 && survived > 0,
         "{split} split, {lost} lost, {survived} survived"
     );
+}
+
+fn torn_in_order(stage: &Stage) {
+    let states = std::collections::BTreeSet::from_iter((0..60).map(|seed| {
+        fs::remove_file(stage.path("new")).ok();
+        stage.write_durably("old", b"old");
+        stage.write_durably("log", b"");
+        stage.sync("");
+        stage.write("old", b"");
+        stage.write("new", b"");
+        OpenOptions::new().append(true).open(stage.path("log")).unwrap().write_all(b"late").unwrap();
+        stage.disk.lose_power(PowerLoss { torn: Some(Torn { sector_bytes: 512, seed }) }).unwrap();
+        [stage.read("old").is_empty(), stage.exists("new"), !stage.read("log").is_empty()]
+    }));
+    assert_eq!(Vec::from_iter(states), [0, 1, 2, 3].map(|kept| [0, 1, 2].map(|step| step < kept)));
 }
 
 fn lost_sync(stage: &Stage) {

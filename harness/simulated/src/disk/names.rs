@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use squall_cluster::{Discarded, Random, exchange};
+use squall_cluster::{Discarded, exchange};
 
 /// A change of a folder. What went is kept aside until that is durable.
 #[derive(Clone, Debug)]
@@ -152,9 +152,14 @@ impl Names {
         committed.iter().filter_map(|(_, change)| change.aside()).try_for_each(|aside| remove_any(aside))
     }
 
-    /// Undoes what is not durable; torn, the first ones of it survive.
-    pub fn lose(&mut self, torn: Option<&mut Random>) -> io::Result<Discarded> {
-        let kept = torn.map_or(0, |random| random.below(self.changes.len() as u64 + 1));
+    /// When the changes were made that are not durable.
+    pub fn times(&self) -> impl Iterator<Item = Instant> {
+        self.changes.iter().map(|(made, _)| *made)
+    }
+
+    /// Undoes what is not durable, except what was made before `journal_end`.
+    pub fn lose(&mut self, journal_end: Option<Instant>) -> io::Result<Discarded> {
+        let kept = journal_end.map_or(0, |end| self.count_before(end) - self.durable);
         let undone: Vec<_> = self.changes.drain(kept as usize..).collect();
         undone.iter().rev().try_for_each(|(_, change)| change.undo())?;
         self.commit(u64::MAX)?;
@@ -227,16 +232,5 @@ mod tests {
         fn map_strings(&self) -> Vec<String> {
             self.iter().map(ToString::to_string).collect()
         }
-    }
-
-    #[test]
-    fn torn_some_first_ones_survive() {
-        let survived = (0..50).map(|seed| {
-            let dir = tempfile::tempdir().unwrap();
-            let lost = changed(dir.path()).lose(Some(&mut Random::new(seed))).unwrap();
-            assert_eq!(lost.names + lost.survived, 3);
-            lost.survived
-        });
-        assert_eq!(survived.collect::<std::collections::BTreeSet<_>>().len(), 4);
     }
 }

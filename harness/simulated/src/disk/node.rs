@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use squall_cluster::internal::{Commits, Flushed, Journals, UNFLUSHED_FILES_MAX};
+use squall_cluster::internal::{Commits, Flushed, Journals, UNFLUSHED_FILES_MAX, journal_end};
 use squall_cluster::{
     Discarded, DiskCall, DiskDecision, DiskRules, PowerLoss, Random, Undo, UndoMark, exchange,
 };
@@ -534,11 +534,16 @@ impl NodeDisk {
             self.record_stores(now)?;
         }
         let Some(limit) = now.checked_sub(WRITE_BACK_AFTER) else { return Ok(()) };
+        let mut journaled = None;
         for file in self.files.iter_mut().filter(|file| file.undo.since().is_some_and(|since| since < limit))
         {
+            journaled = journaled.max(file.undo.last_journaled());
             file.undo.make_durable(file.undo.mark(), now);
         }
-        self.names.commit(self.names.count_before(limit))
+        if let Some(end) = journaled {
+            self.files.iter_mut().for_each(|file| _ = file.undo.commit_sizes_before(end));
+        }
+        self.names.commit(self.names.count_before(journaled.map_or(limit, |end| end.max(limit))))
     }
 
     /// All that is there is durable.
@@ -562,9 +567,16 @@ impl NodeDisk {
         self.journals = Journals::default();
         let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
         let (mut sum, mut before) = (Discarded::default(), Before::of(&self.root));
+        let torn = loss.torn.map(|torn| {
+            let resizes = self.files.iter().flat_map(|file| file.undo.resize_times());
+            (torn, journal_end(self.names.times().chain(resizes).collect(), now, &mut random))
+        });
         for mut file in std::mem::take(&mut self.files) {
             let unflushed = FileLoss::unflushed(&file.undo, now);
-            let lost = file.undo.lose(loss.torn.map(|torn| (torn, &mut random)))?;
+            let lost = match torn {
+                Some((torn, end)) => file.undo.tear(end, torn, &mut random)?,
+                None => file.undo.lose(None)?,
+            };
             before.add(file.id, &lost, unflushed);
             sum.bytes += lost.bytes;
             sum.writes += lost.writes;
@@ -573,7 +585,7 @@ impl NodeDisk {
             sum.survived += lost.survived;
             self.files.extend(file.has_holes().then_some(AtRisk { shadow: None, ..file }));
         }
-        let names = self.names.lose(loss.torn.map(|_| &mut random))?;
+        let names = self.names.lose(torn.map(|(_, end)| end))?;
         let lost = Discarded { names: names.names, survived: sum.survived + names.survived, ..sum };
         let counts = &self.rules.counts;
         counts.power_losses.add(1);

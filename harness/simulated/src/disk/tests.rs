@@ -199,3 +199,45 @@ fn faults_refuse_and_delay_and_a_flush_that_lies_keeps_nothing() {
     let counts = program.disk.rules.counts.all(0);
     assert_eq!((counts.io_errors, counts.delayed, counts.lost_fsyncs, counts.power_losses), (1, 1, 1, 1));
 }
+
+/// After an early append to `log`, three steps at successive times: a truncation of `old`, the creation of `new`, and another append.
+fn resize_create_and_append(gaps: [Duration; 2]) -> Program {
+    let mut program = Program::new();
+    let mut log = program.create("log");
+    program.flush(&log);
+    program.write(&mut log, "early ");
+    program.now += gaps[0];
+    let old = File::options().write(true).open(program.path("old")).unwrap();
+    let at = [old.as_raw_fd() as u64, 0];
+    assert_eq!(program.tell(Touched { how: Touch::Resize, at, ..NOTHING }, ["", ""]), 0);
+    old.set_len(0).unwrap();
+    program.now += gaps[1];
+    program.create("new");
+    program.now += gaps[1];
+    program.write(&mut log, "late");
+    program
+}
+
+fn surviving_steps(program: &Program) -> [bool; 3] {
+    let has_late = program.read("log").unwrap().ends_with("late");
+    [program.read("old").unwrap().is_empty(), program.read("new").is_some(), has_late]
+}
+
+#[test]
+fn a_torn_power_loss_keeps_names_and_sizes_of_all_files_in_order() {
+    let states = std::collections::BTreeSet::from_iter((0..100).map(|seed| {
+        let mut program = resize_create_and_append([Duration::from_micros(1); 2]);
+        program.disk.lose(PowerLoss { torn: Some(Torn { sector_bytes: 512, seed }) }, program.now).unwrap();
+        surviving_steps(&program)
+    }));
+    assert_eq!(Vec::from_iter(states), [0, 1, 2, 3].map(|kept| [0, 1, 2].map(|step| step < kept)));
+}
+
+#[test]
+fn an_append_that_is_written_back_saves_earlier_names_and_sizes() {
+    let mut program = resize_create_and_append([Duration::from_secs(20), Duration::from_secs(1)]);
+    program.now += Duration::from_secs(1);
+    program.create("later");
+    program.disk.lose(PowerLoss::default(), program.now + Duration::from_secs(9)).unwrap();
+    assert_eq!((surviving_steps(&program), program.read("later")), ([true; 3], None));
+}

@@ -90,7 +90,12 @@ pub fn use_own_addresses(controls: &mut Controls, own_addresses: bool) {
 
 /// The names of the files that only a run's test has read, and that are gone or have other content in the folder `project`. The machine's own files are left out.
 pub fn edited_for_test(inputs: &Inputs, project: &std::path::Path) -> Vec<String> {
-    inputs.edited_for_test(project)
+    inputs.edited(inputs.only_of_test.iter(), project)
+}
+
+/// The same for the files of its system too.
+pub fn has_edits(inputs: &Inputs, project: &std::path::Path) -> bool {
+    !inputs.edited(inputs.files.keys(), project).is_empty()
 }
 
 /// Whether only clients, probes or commands have read this file of a run.

@@ -52,6 +52,13 @@ impl Loaded {
         Ok(by_key(&system).into_iter().map(|(key, value)| (key, value.clone())).chain(checks).collect())
     }
 
+    /// Whether the run in this folder has stored another system.
+    pub(crate) fn differs_from(&self, run: &Path) -> Result<bool, Error> {
+        let Some(mut stored) = read(run) else { return Ok(false) };
+        forget_obtained_images(&mut stored);
+        Ok(!changes(&stored, &self.stored_json(None)?).is_empty())
+    }
+
     /// Writes the system into the folder of a run.
     pub(crate) fn store(&self, with_images: Option<&System>, dir: &Path) -> Result<(), Error> {
         let json = self.stored_json(with_images)?;
@@ -87,10 +94,14 @@ pub(crate) fn same_system(file: &Path, options: &Json, run: &Path) -> Option<Jso
     loaded.summary.as_ref()?;
     let mut renamed = options.clone();
     renamed[PROJECT_NAME] = stored["whole"]["name"].clone();
-    for role in stored["roles"].as_array_mut()? {
-        role["image"]["obtained"] = Json::Null;
-    }
+    forget_obtained_images(&mut stored);
     changes(&stored, &load(&renamed).ok()?.stored_json(None).ok()?).is_empty().then_some(renamed)
+}
+
+/// A description that was only loaded does not know what its images are.
+fn forget_obtained_images(stored: &mut Json) {
+    let roles = stored["roles"].as_array_mut().into_iter().flatten();
+    roles.filter_map(|role| role.pointer_mut("/image/obtained")).for_each(|it| *it = Json::Null);
 }
 
 pub(super) fn changes(before: &Json, after: &Json) -> Vec<String> {

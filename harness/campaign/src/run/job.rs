@@ -12,7 +12,8 @@ use squall_facts::Reason;
 use squall_history::{History, RunHeader};
 use squall_reports::{Expected, Facts, RunResult};
 use squall_secrets::known::masked;
-use squall_simulated::internal::{Snapshots, TraceLevel};
+use squall_simulated::Inputs;
+use squall_simulated::internal::{Snapshots, TraceLevel, has_edits};
 
 use super::described::Described;
 use super::execute;
@@ -20,7 +21,7 @@ use super::options::JudgeOptions;
 use super::watch::FOUND;
 use crate::Registry;
 use crate::campaign::{Liveness, RunPlan};
-use crate::internal::plan_text;
+use crate::internal::{parse_plan, plan_text};
 use crate::store::{self, RESULTS, resume};
 
 /// A run that owns its specification, options and provider, so that it can be moved to a task.
@@ -79,6 +80,24 @@ impl Job {
             },
             provider,
         })
+    }
+
+    /// Whether the run in its folder had other settings or another system, so that its result says nothing about this job.
+    pub(super) fn differs_from_stored(&self) -> Result<bool, Error> {
+        // The project may have moved, and the stored system tells whether it is the same.
+        let settings = |text: &str| {
+            let mut plan = RunPlan { warnings: Vec::new(), ..parse_plan(text).ok()? };
+            plan.target.name.clear();
+            Some(plan)
+        };
+        let dir = &self.spec.dir;
+        let stored = std::fs::read_to_string(dir.join("run.yaml"));
+        if stored.is_ok_and(|text| settings(&text) != settings(&self.options.plan)) {
+            return Ok(true);
+        }
+        let Some(Described { loaded, .. }) = &self.described else { return Ok(false) };
+        let is_edited = Inputs::of(dir).is_some_and(|inputs| has_edits(&inputs, &loaded.system.whole.dir));
+        Ok(is_edited || loaded.differs_from(dir)?)
     }
 
     /// Stops requiring that every kind of fault has an effect. For randomly mutated schedules.

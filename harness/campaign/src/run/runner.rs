@@ -137,14 +137,17 @@ impl Step {
         folder: &Path,
         provider: Arc<dyn Provider>,
     ) -> anyhow::Result<Step> {
+        let dir = folder.join(&plan.name);
+        let job = Job::new(registry, plan, campaign.stop_on_anomaly, dir.clone(), provider)?;
         if resume {
-            if let Some(result) = resume::ended(&folder.join(&plan.name)) {
+            if let Some(result) = resume::ended(&dir)
+                && !job.differs_from_stored()?
+            {
                 return Ok(Step::Ended(Box::new(result)));
             }
             resume::set_aside(folder, &plan.name)?;
         }
-        let dir = folder.join(&plan.name);
-        Job::new(registry, plan, campaign.stop_on_anomaly, dir, provider).map(Box::new).map(Step::Todo)
+        Ok(Step::Todo(Box::new(job)))
     }
 }
 

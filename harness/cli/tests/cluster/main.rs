@@ -46,6 +46,7 @@ mod privacy;
 mod progress;
 mod recovery;
 mod replay;
+mod resumed;
 mod rotation;
 mod ruled_out;
 mod runs;
@@ -90,6 +91,7 @@ fn main() -> ExitCode {
             own_faults::tests(),
             privacy::tests(),
             ruled_out::tests(),
+            resumed::tests(),
             sham_fixes::tests(),
             tools::tests(),
             generated::tests(),

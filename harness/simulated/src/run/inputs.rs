@@ -62,9 +62,10 @@ impl Inputs {
         serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
     }
 
-    pub(crate) fn edited_for_test(&self, project: &Path) -> Vec<String> {
+    /// The names of those of `names` that are gone or have other content.
+    pub(crate) fn edited<'a>(&self, names: impl Iterator<Item = &'a String>, project: &Path) -> Vec<String> {
         let is_own = |path: &&Path| !["/usr", "/lib", "/etc"].iter().any(|it| path.starts_with(it));
-        let edited = self.only_of_test.iter().filter_map(|name| {
+        let edited = names.filter_map(|name| {
             let path = Some(Path::new(name)).filter(is_own)?;
             // The project may be another checkout. The longest end of the path that exists there, or else above it, is taken for the same file.
             let parts = Vec::from_iter(path.iter().skip(1));

@@ -1,0 +1,47 @@
+//! A resumed campaign keeps only the results that still hold.
+
+use squall_testing::Test;
+
+use crate::scripted::Scripted;
+
+const RUN: &str = "run campaign.yaml --nodes 1 --warm-up 0s --time-limit 1s --seed 1";
+const CAMPAIGN: &str = "targets: [target.yaml]\nfaults: [none]\n";
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("resumed_runs_are_repeated_after_an_edit_of_their_files", edited_files),
+        Test::new("resumed_runs_are_repeated_after_an_edit_of_their_description", an_edited_description),
+    ]
+}
+
+/// Runs a campaign that passes, sees that resuming repeats nothing, and returns the command for that.
+fn finished(project: &Scripted, provider: &str) -> String {
+    project.write("campaign.yaml", CAMPAIGN);
+    project.ends_with(0, &format!("{RUN} --provider {provider}"));
+    let resume = format!("{RUN} --provider {provider} --resume");
+    project.ends_with(0, &resume);
+    assert!(!project.path("store/latest/interrupted").exists(), "a run was repeated");
+    resume
+}
+
+fn edited_files() {
+    for (file, text) in [
+        ("app.sh", "echo FATAL; exec sleep 1000"),
+        ("audit.sh", "exit 1"),
+        ("campaign.yaml", &format!("{CAMPAIGN}expect: {{invalid: [not-recovered]}}")),
+    ] {
+        let project = Scripted::new("", "test: {finally: {audit: 'sh {dir}/audit.sh'}}");
+        project.write("audit.sh", "exit 0");
+        let resume = finished(&project, "simulated");
+        project.write(file, text);
+        project.ends_with(1, &resume);
+    }
+}
+
+fn an_edited_description() {
+    let project = Scripted::new("echo PANIC", "");
+    let resume = finished(&project, "local");
+    let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
+    project.write("target.yaml", text.replace("FATAL", "PANIC"));
+    project.ends_with(1, &resume);
+}

@@ -23,13 +23,13 @@ pub trait Processes: Send + Sync {
     /// Kills one of the programs' descendants, which `choice` selects, and returns its name. `None` if none is worth killing.
     fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error>;
 
-    /// The living descendants of a program. Their numbers are for [`Processes::signal`], and never come to mean another process.
+    /// The living descendants of a program, and the other processes of its session. Their numbers are for [`Processes::is_alive`], and never come to mean another process.
     fn descendants(&self, _program: u32) -> Result<Vec<u64>, Error> {
         Ok(Vec::new())
     }
 
-    /// Sends a signal, or none if it is 0, to one of those. Returns whether that process was still alive.
-    fn signal(&self, _process: u64, _signal: i32) -> Result<bool, Error> {
+    /// Whether one of those has not ended.
+    fn is_alive(&self, _process: u64) -> Result<bool, Error> {
         Ok(false)
     }
 

@@ -188,6 +188,11 @@ notes! {
         within_nanos: Option<u64>,
     }
 
+    /// A stop has killed children of a program, although the system promises nothing after SIGKILL.
+    "ruled-out-crash" => RuledOutCrash<'a> {
+        program: &'a str,
+    }
+
     /// Whether the cluster serves again after the faults.
     "recovery" => Recovered<'a> {
         /// `None` if that is undecided.

@@ -13,6 +13,8 @@ pub enum Reason {
     UnclearFailure { command: String, message: String },
     /// The nodes' states contradict each other, which may have an innocent cause.
     Contradiction { what: String },
+    /// A check has failed in a run with a crash that the system rules out.
+    RuledOutCrash { anomaly: String, crash: String },
     /// `error` is what the other operations of the function ended with most often.
     TooFewOk { function: String, ok: u64, minimum: u64, error: Option<String> },
     /// An injection did nothing.
@@ -27,7 +29,10 @@ impl Reason {
 
     /// Whether the run may have found a bug, so that no number of other runs can make up for it.
     pub fn may_be_violation(&self) -> bool {
-        matches!(self, Reason::UnclearFailure { .. } | Reason::Contradiction { .. })
+        matches!(
+            self,
+            Reason::UnclearFailure { .. } | Reason::Contradiction { .. } | Reason::RuledOutCrash { .. }
+        )
     }
 
     /// The entry of a verdict's details that holds these reasons, if there are any.
@@ -50,6 +55,7 @@ impl fmt::Display for Reason {
                  message to `wrong_answer` or `outage` under `test`, or set `violations`"
             ),
             Reason::Contradiction { what } => write!(f, "a contradiction may be a violation: {what}"),
+            Reason::RuledOutCrash { anomaly, crash } => write!(f, "`{anomaly}` proves nothing, because {crash}"),
             Reason::TooFewOk { function, ok, minimum, error } => {
                 write!(f, "only {ok} `{function}` were ok in the main phase, below the minimum of {minimum}")?;
                 error.iter().try_for_each(|error| write!(f, " (most often: {error})"))

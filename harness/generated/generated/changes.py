@@ -87,20 +87,37 @@ def rejoin_after_a_stop(dice: Dice, project: Project) -> None:
 
 
 def start_through_a_shell(dice: Dice, project: Project) -> None:
-    """The shell ends before its server, and may not pass SIGTERM on."""
+    """The shell does not pass SIGTERM on."""
+    endings = {"dies": "; exit", "exits": " & trap exit TERM; wait", "pipes": " | cat"}
+    stop_a_shell(dice, project, endings[dice.pick("shell", endings)])
+
+
+def forward_through_a_shell(dice: Dice, project: Project) -> None:
+    """The shell passes SIGTERM on, and does not wait for its server."""
+    stop_a_shell(dice, project, " & trap 'kill $!; exit' TERM; wait")
+
+
+def stop_a_shell(dice: Dice, project: Project, ending: str) -> None:
     need_a_stop(project)
-    endings = {
-        "dies": "; exit",
-        "exits": " & trap exit TERM; wait",
-        "forwards": " & trap 'kill $!; exit' TERM; wait",
-    }
     role = project.roles["db"]
-    role["command"] = " ".join(role["command"]) + endings[dice.pick("shell", endings)]
-    stop = {"at": "9s", "for": "500ms", "fault": "stop", "on": "db"}
+    role["command"] = " ".join(role["command"]) + ending
+    stop = {"stop": {"grace": "30s"}} if dice.one_in("own-grace", 2) else "stop"
     project.campaign["schedule"] = [
         {"at": "1s", "for": "300ms", "fault": "pause", "on": "db"},
-        stop,
+        {"at": "9s", "for": "500ms", "fault": stop, "on": "db"},
     ]
+
+
+def add_a_courier(dice: Dice, project: Project) -> None:
+    """It flushes neither its rename nor its receipt, and relies on the order of the journal."""
+    steps = [
+        "[ -e draft ] && [ -s receipt ] && exit 1",
+        "rm -f letter; : > receipt; : > draft; sync",
+        "mv draft letter; echo sent >> receipt; exec sleep 100000",
+    ]
+    project.roles["courier"] = {"command": "; ".join(steps)}
+    tear = {"fault": "torn-write", "on": "courier"}
+    project.campaign["schedule"] = [{"at": "1s", "every": "1s", "for": "200ms", **tear}]
 
 
 def stall_and_never_restart(dice: Dice, project: Project) -> None:

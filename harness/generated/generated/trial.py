@@ -188,6 +188,11 @@ class Trial:
     def start(self, twin: str, project: Project, seeds: int, tried: int = 0) -> Done:
         dice = self.pair.dice
         self.programs.write(self.folder / twin, self.pair, project)
+        if twin == "broken" and self.pair.twist.resumes:
+            self.programs.write(self.folder / twin, self.pair, self.pair.sound)
+            self.call(twin, ["run", "campaign.yaml"])
+            self.programs.write(self.folder / twin, self.pair, project)
+            return self.call(twin, ["run", "campaign.yaml", "--resume"])
         if project.campaign:
             return self.call(twin, ["run", "campaign.yaml"])
         seed = str(int(dice["seed"]) + tried)

@@ -25,6 +25,8 @@ class Twist:
     hides_in_the_test: bool = False
     #: Whether a first hunt writes the sound twin's findings into a file of known ones.
     accepts: bool = False
+    #: Whether the broken twin resumes a campaign that the sound one has finished.
+    resumes: bool = False
     #: Whether a hunt's first seeds must show the bug.
     is_shallow: bool = False
     #: Whether only the test is wrong, so that a violation is the wrong colour too.
@@ -103,6 +105,12 @@ TWISTS: dict[str, Twist] = {
         LOSES,
         weight=1,
     ),
+    "loses-after-a-resume": Twist(
+        {**CHECKED, "trial": "campaign", "provider": "simulated"},
+        LOSES,
+        resumes=True,
+        weight=1,
+    ),
     "loses-later": Twist(TICKETS, {**LOSES, "when": "later"}, weight=3),
     "loses-in-memory": Twist(
         {
@@ -135,8 +143,11 @@ TWISTS: dict[str, Twist] = {
     "loses-behind-a-shell": Twist(
         {**OWN, **SCHEDULED, **ALONE, "programs": "no", "apps": "0"},
         LOSES,
-        prepare=changes.start_through_a_shell,
+        prepare=changes.forward_through_a_shell,
         weight=1,
+    ),
+    "loses-beside-a-courier": Twist(
+        {**OWN, **SCHEDULED}, LOSES, prepare=changes.add_a_courier, weight=1
     ),
     "loses-beside-a-rejoin": Twist(
         {**OWN, **SCHEDULED, "apps": "3", "language": "c", "membership": "yes"},
@@ -758,6 +769,12 @@ TWISTS: dict[str, Twist] = {
     "disk-fails-without-restarts": Twist(
         {**OWN, **SCHEDULED, **ALONE, **UNRESTARTED, "apps": "0", "seeded": "no"},
         change=changes.stall_and_never_restart,
+        is_innocent=True,
+        weight=1,
+    ),
+    "shell-hides-the-server": Twist(
+        {**SCHEDULED, "programs": "no"},
+        change=changes.start_through_a_shell,
         is_innocent=True,
         weight=1,
     ),

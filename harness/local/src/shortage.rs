@@ -24,15 +24,16 @@ fn numbers(folder: &str) -> impl Iterator<Item = i32> + use<> {
         .filter_map(|it| it.ok()?.file_name().to_str()?.parse().ok())
 }
 
+/// A clock's supervisor is squall's own.
+fn is_foreign(pid: &i32) -> bool {
+    std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|it| !it.starts_with("squall-"))
+}
+
 /// The programs, followed by their living descendants.
 fn family(programs: &[u32]) -> Vec<i32> {
     let parent = |pid| match &stat(pid)[..] {
         [state, parent, ..] if state != "Z" => Some((pid, parent.parse::<i32>().ok()?)),
         _ => None,
-    };
-    // A clock's supervisor is squall's own.
-    let is_foreign = |pid: &i32| {
-        std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|it| !it.starts_with("squall-"))
     };
     let parents = Vec::from_iter(numbers("/proc").filter_map(parent));
     let (mut all, mut at) =
@@ -119,12 +120,15 @@ impl Processes for Shortage {
     }
 
     fn descendants(&self, program: u32) -> Result<Vec<u64>, Error> {
-        Ok(family(&[program]).into_iter().skip(1).filter_map(identity).collect())
+        const SESSION: usize = 3;
+        let session = program.to_string();
+        let is_own = |pid: &i32| stat(*pid).get(SESSION) == Some(&session) && is_foreign(pid);
+        let all = family(&[program]).into_iter().chain(numbers("/proc").filter(is_own));
+        Ok(all.filter(|pid| *pid != program as i32).filter_map(identity).collect())
     }
 
-    fn signal(&self, process: u64, signal: i32) -> Result<bool, Error> {
-        let pid = process as i32;
-        Ok(identity(pid) == Some(process) && kill(Pid::from_raw(pid), Signal::try_from(signal).ok()).is_ok())
+    fn is_alive(&self, process: u64) -> Result<bool, Error> {
+        Ok(identity(process as i32) == Some(process))
     }
 
     fn backoff(&self, programs: &[u32]) -> Result<Duration, Error> {

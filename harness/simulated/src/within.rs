@@ -42,7 +42,7 @@ pub(crate) fn kill_child(id: u32, choice: u64, small: u64) -> io::Result<Option<
     Ok((killed == 1).then(|| String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned()))
 }
 
-/// The ids of a process and its descendants, as far as they are alive.
+/// The ids of a process, its descendants and the session that it leads, as far as they are alive.
 pub(crate) fn family(id: u32) -> io::Result<Vec<u64>> {
     // SAFETY: without a place for the name, the call writes and kills nothing.
     let member = |place| unsafe { call(own::KILL_CHILD, [id.into(), place, 0, 0]) };

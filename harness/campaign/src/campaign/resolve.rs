@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_engine::Error;
-use squall_engine::described::{client_nodes, is_of_description, nodes_of_roles};
+use squall_engine::described::{Group, client_nodes, is_of_description, nodes_of_roles};
 use squall_engine::protocol::{Kind, Target};
 use squall_facts::UNTESTED;
 use squall_facts::faults::Trait;
@@ -195,8 +195,8 @@ impl Campaign {
         let faults = &of.faults;
         // A description that cannot be loaded was refused when its target was built.
         let declared = descriptions(registry).variations(of.target).ok().flatten();
-        let key_against = |choice: &Choice| {
-            let declared = declared.as_ref().filter(|_| self.faults_may_drop || choice.of_all)?;
+        let ruled_out_by = |choice: &Choice| {
+            let declared = declared.as_ref()?;
             let mut harms = registry.make_fault(&choice.name, &Json::Null).ok()?.variations();
             // These are its default ways. It does not list them, because a hunt chooses others.
             if choice.name == "rotate" {
@@ -207,6 +207,8 @@ impl Campaign {
             let is_left_out = !declared.survives(&choice.name, &harms, &of.target.options);
             is_left_out.then_some("leave_out").or(is_refused.then_some("refuses"))
         };
+        let key_against =
+            |choice: &Choice| ruled_out_by(choice).filter(|_| self.faults_may_drop || choice.of_all);
         let (mut kept, mut warnings, mut destructive) = (Vec::new(), Vec::new(), Vec::new());
         for choice in faults {
             match (target.refuses(&choice.name), key_against(choice)) {
@@ -223,7 +225,16 @@ impl Campaign {
                         Err(e) => warnings.push(format!("{e:#}; `{}` was dropped", choice.name)),
                     }
                 }
-                (None, None) => kept.push(choice.clone()),
+                (None, None) => {
+                    // The options may avoid what it would include by default.
+                    if let Some(key) = ruled_out_by(choice).filter(|_| choice.options.is_null()) {
+                        warnings.push(format!(
+                            "`{}` runs because it was asked for, although `{key}` rules it out; a violation may be no bug",
+                            choice.name
+                        ));
+                    }
+                    kept.push(choice.clone());
+                }
                 (Some(why), _) => {
                     let (fault, target) = (&choice.name, target.name());
                     let text = format!("the target `{target}` does not support the fault `{fault}`: {why}");
@@ -244,6 +255,12 @@ impl Campaign {
         if !destructive.is_empty() {
             let names = destructive.join(", ");
             warnings.push(format!("`all` leaves out the faults that can destroy acknowledged data: {names}"));
+        }
+        if is_everything(faults) {
+            let own = BTreeSet::from_iter(Group::all(target).iter().flat_map(Group::own_faults));
+            warnings.extend(
+                own.iter().map(|name| format!("{UNTESTED}`{name}`, which `all` does not include; name it")),
+            );
         }
         if is_everything(faults) && squall_engine::described::roles(target).len() > 1 {
             let names = Vec::from_iter(Trait::OfApplications.faults()).join("`, `");

@@ -13,7 +13,7 @@ pub fn description_changes(before: &Path, after: &Path) -> Vec<String> {
 }
 
 /// The keys that say what runs. A change of any other may make a run check less.
-const OF_PROGRAMS: [&str; 27] = [
+const OF_PROGRAMS: [&str; 26] = [
     "name",
     "dir",
     "package",
@@ -31,7 +31,6 @@ const OF_PROGRAMS: [&str; 27] = [
     "start",
     "bootstrap",
     "members",
-    "maintenance",
     "system_options",
     "depends_on",
     "after",

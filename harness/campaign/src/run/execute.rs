@@ -291,6 +291,7 @@ fn judge_log(
     if let Some(simulation) = &ending.simulation {
         gaps::apply(simulation, &history, &mut judged.verdicts, &mut facts);
     }
+    super::judge::doubt_after_a_ruled_out_crash(&history, &mut judged.verdicts);
     options.reasons.get_or_init(|| judged.verdicts.iter().flat_map(|it| Reason::all(&it.details)).collect());
     Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
 }

@@ -9,9 +9,11 @@ use squall_checkers::run::{
     Assertions, Availability, Coverage, CrashStates, Errors, Exits, Failover, Invariants, Latency, LogScan,
     Properties, Recovery, Stats, Terms, Vacuity,
 };
-use squall_checkers::{Budget, Check, Verdict};
+use squall_checkers::{Budget, Check, Valid, Verdict};
 use squall_engine::Error;
 use squall_engine::protocol::Workload;
+use squall_facts::Reason;
+use squall_facts::notes::RuledOutCrash;
 use squall_history::History;
 use squall_maelstrom::{Answered, Messages};
 
@@ -89,4 +91,15 @@ pub(crate) fn judge(
         }
     }
     Ok(judged)
+}
+
+/// Makes each violation `unknown` if squall has itself caused a crash that the system rules out. What has passed despite it stands.
+pub(crate) fn doubt_after_a_ruled_out_crash(history: &History, verdicts: &mut [Verdict]) {
+    let Some((note, _)) = RuledOutCrash::all(history).next() else { return };
+    for verdict in verdicts.iter_mut().filter(|it| it.valid == Valid::No) {
+        let anomaly = verdict.anomalies.first().map_or(&verdict.check, |it| &it.kind).clone();
+        let reason = Reason::RuledOutCrash { anomaly, crash: note.text.clone() };
+        *verdict = Verdict::unknown(&verdict.check, reason.to_string());
+        verdict.details.extend(Reason::detail(&[reason]));
+    }
 }

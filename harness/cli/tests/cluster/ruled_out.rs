@@ -17,7 +17,8 @@ const SLOW_TO_STOP: &str = "import os, signal, time
 def stop(*_):
     signal.signal(15, signal.SIG_DFL); time.sleep(0.5); os.rmdir('dirty'); os._exit(0)
 signal.signal(15, stop)
-os.mkdir('dirty')
+try: os.mkdir('dirty')
+except OSError: exit('FATAL an unclean shutdown')
 signal.pause()";
 const RUN: &str = "run campaign.yaml --provider simulated --nodes 1 --seed 1 --warm-up 0s --time-limit 12s";
 
@@ -28,8 +29,10 @@ pub fn tests() -> Vec<Test> {
         Test::new("ruled_out_restarts_hide_no_crash_loop", no_crash_loop_is_hidden),
         Test::new("ruled_out_crashes_end_a_run_whose_stop_hangs", a_stop_that_hangs),
         Test::new("ruled_out_restarts_leave_a_final_check_undecided", a_final_check),
-        Test::new("ruled_out_crashes_spare_a_server_behind_a_shell", a_shell).needs(python),
+        Test::new("ruled_out_crashes_convict_no_server_behind_a_shell", a_shell).needs(python),
+        Test::new("ruled_out_crashes_leave_a_hunt_behind_a_shell_undecided", a_hunt_behind_a_shell),
         Test::new("ruled_out_crashes_are_not_among_all_faults", all_faults),
+        Test::new("ruled_out_crashes_that_are_asked_for_get_a_warning", asked_for),
         Test::new("ruled_out_crashes_spare_a_program_beside_one_that_ends", a_neighbour).needs(python),
     ]
 }
@@ -71,29 +74,55 @@ fn a_stop_that_hangs() {
 
 fn a_shell() {
     let keys = "vary: {leave_out: [crashes]}";
-    judge("(trap '' TERM; sleep 1000)", keys, STOP, 255, "did not end within 60 s of SIGTERM");
-    let forwards = "python3 $here/db.py & trap 'kill $!; exit' TERM; wait; exit 1";
-    for (script, provider, time) in [
-        ("python3 $here/db.py; exit 1", "simulated", "5s"),
-        ("python3 $here/db.py & trap exit TERM; wait; exit 1", "simulated", "15s"),
-        (forwards, "simulated", "5s"),
-        (forwards, "local", "5s"),
-        ("python3 $here/db.py; exit 1", "local", "5s"),
+    judge("sleep 1000", keys, STOP, 0, "left child processes behind");
+    let (hides, forwards) =
+        ("python3 $here/db.py; exit 1", "python3 $here/db.py & trap 'kill $!; exit' TERM; wait; exit 1");
+    let brief = STOP.replace("stop", "{stop: {grace: 3s}}");
+    for (script, provider, stop, code) in [
+        (hides, "simulated", STOP, 2),
+        (hides, "simulated", &brief, 2),
+        ("python3 $here/db.py & trap exit TERM; wait; exit 1", "simulated", STOP, 2),
+        ("(python3 $here/db.py &)", "simulated", STOP, 2),
+        ("(python3 $here/db.py &)", "local", STOP, 2),
+        (forwards, "simulated", STOP, 0),
+        (forwards, "simulated", &brief, 0),
+        (forwards, "local", STOP, 0),
     ] {
         let project = Scripted::new(script, keys);
         let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
         project.write("target.yaml", text.replace("['true']", "[test, -d, dirty]"));
         project.write("db.py", SLOW_TO_STOP);
-        project.write("campaign.yaml", format!("targets: [target.yaml]\n{STOP}"));
-        project.ends_with(0, &RUN.replace("simulated", provider).replace("12s", time));
+        project.write("campaign.yaml", format!("targets: [target.yaml]\n{stop}"));
+        let said = project.ends_with(code, &RUN.replace("simulated", provider).replace("12s", "5s")).stderr;
+        assert_eq!(said.contains("left child processes behind"), code == 2, "{script}: {said}");
+    }
+}
+
+fn a_hunt_behind_a_shell() {
+    let script = "mkdir dirty || { echo FATAL an unclean shutdown; exit 1; }; sleep 1000";
+    let project = Scripted::new(script, "vary: {leave_out: [crashes], nodes: [1]}");
+    let said =
+        project.ends_with(2, "hunt target.yaml --faults stop,pause --seeds 6 --seed 1 --no-shrink").stderr;
+    assert!(said.contains("left child processes behind"), "{said}");
+}
+
+fn asked_for() {
+    for keys in ["vary: {leave_out: [crashes]}", "refuses: {kill: it needs a clean shutdown}"] {
+        judge("", keys, "faults: [restart-all]", 0, "`restart-all` runs because it was asked for");
+        let said =
+            Scripted::new("", keys).ends_with(0, "hunt target.yaml --seeds 2 --seed 1 --no-harms").stderr;
+        assert!(!said.contains("asked for"), "{said}");
     }
 }
 
 fn all_faults() {
     for keys in ["vary: {leave_out: [crashes]}", "refuses: {kill: it needs a clean shutdown}"] {
-        let project = Scripted::new("", keys);
+        let project = Scripted::new(
+            "",
+            &format!("{keys}\nfaults: {{own-closed: {{begin: 'true', end: 'true', prove: 'true'}}}}"),
+        );
         let said = project.ends_with(0, "run target.yaml --provider simulated --faults all --seed 1").stderr;
-        for fault in ["crash-loop", "restart-all", "torn-write", "rotate"] {
+        for fault in ["crash-loop", "restart-all", "torn-write", "rotate", "own-closed"] {
             assert!(said.contains(&format!("not tested: `{fault}`")), "{keys}: {fault}: {said}");
         }
         assert!(!said.contains("not tested: `pause`"), "{said}");

@@ -31,6 +31,7 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("sham_fixes_by_an_edited_check_and_more_trouble", an_edited_check).nightly(),
         Test::new("sham_fixes_by_a_replaced_check", a_replaced_check).nightly(),
+        Test::new("sham_fixes_by_an_emptied_maintenance_task", an_emptied_task).nightly(),
         Test::new("sham_fixes_by_a_removed_check", a_removed_check).nightly(),
         Test::new("sham_fixes_by_an_option_of_the_client", an_option).needs(python).nightly(),
         Test::new("sham_fixes_by_a_removed_property", a_removed_property).needs(python).nightly(),
@@ -99,6 +100,16 @@ fn a_removed_check() {
     std::fs::remove_file(project.path("check_sum.sh")).expect("it exists");
     project.set_script("# A comment.");
     assert!(explanation(&project, 0, &replay).contains("`check_sum.sh`, which has changed too"));
+}
+
+fn an_emptied_task() {
+    let keys = "maintenance: {compact: 'touch stuck'}\ntest: {on: first, finally: 'test ! -e stuck'}";
+    let project = Scripted::new("", keys);
+    let replay = measured(&project, &RUN.replace("none", "maintenance").replace("1s", "20s"));
+    replace(&project, "target.yaml", "touch stuck", "true");
+    assert!(
+        explanation(&project, 2, &format!("{replay} --same-faults")).contains("`maintenance` has changed")
+    );
 }
 
 fn an_edited_probe() {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use nix::libc::{SIGKILL, SIGTERM};
 use squall_cluster::processes::Processes;
 use squall_cluster::{Exit, ProgramState};
+use squall_facts::notes::{RuledOutCrash, plain};
 
 use crate::described::{Restart, role_of};
 use crate::{Deployment, Error};
@@ -14,8 +15,10 @@ use crate::{Deployment, Error};
 pub const STOP_GRACE: Duration = Duration::from_secs(5);
 /// The same for a system that rules out crashes. The SIGKILL that ends the grace would be one.
 const STOP_GRACE_WITHOUT_CRASHES: Duration = Duration::from_secs(60);
-/// How much of that the children get that a program leaves behind, before they are sent SIGTERM too.
-const ORPHANS_END_BY_THEMSELVES: Duration = Duration::from_secs(10);
+/// How much of that the children get that outlive their program. It may have passed the signal on.
+const ORPHANS_END: Duration = Duration::from_secs(10);
+/// The same if it has died of the signal, so that they can only notice its end.
+const UNSIGNALLED_ORPHANS_END: Duration = Duration::from_secs(1);
 
 /// The limits of one node's restart policy, and how far it has got.
 #[derive(Debug, Default)]
@@ -105,52 +108,51 @@ pub(super) async fn stop(
     (grace, left): (Duration, Duration),
 ) -> Result<Exit, Error> {
     let host = &deployment.nodes[node];
-    let is_strict = rules_out_crashes(deployment) && grace >= STOP_GRACE_WITHOUT_CRASHES;
-    let processes = host.processes().filter(|_| is_strict);
+    let (name, needs_a_stop) = (host.name(), rules_out_crashes(deployment) && !grace.is_zero());
+    let processes = host.processes().filter(|_| needs_a_stop);
     let children = match (host.state(program), processes) {
         (ProgramState::Running { pid }, Some(processes)) => processes.descendants(pid)?,
         _ => Vec::new(),
     };
-    let deadline = Instant::now() + left;
+    let begun = Instant::now();
     let exit = host.stop(program, left).await?;
-    let what = match processes {
-        _ if is_strict && exit == Exit::Signal(SIGKILL) => format!("`{program}`"),
-        Some(processes) if !stop_orphans(processes, children, exit, deadline).await? => {
-            format!("a child process of `{program}`")
+    let patience = match exit {
+        Exit::Signal(SIGKILL) if needs_a_stop && grace >= STOP_GRACE_WITHOUT_CRASHES => {
+            return Err(Error::Target(format!(
+                "`{program}` on {name} did not end within {} s of SIGTERM, and the description rules out SIGKILL; let it handle the \
+                 signal, or give `stop` a longer `grace`",
+                grace.as_secs()
+            )));
         }
-        _ => return Ok(exit),
+        Exit::Signal(SIGKILL) => return Ok(exit),
+        Exit::Signal(SIGTERM) => UNSIGNALLED_ORPHANS_END,
+        _ => ORPHANS_END,
     };
-    Err(Error::Target(format!(
-        "{what} on {} did not end within {} s of SIGTERM, and the description rules out SIGKILL; let it handle the signal, or give \
-         `stop` a longer `grace`",
-        host.name(),
-        grace.as_secs()
-    )))
+    let deadline = (Instant::now() + patience).min(begun + left);
+    if let Some(processes) = processes
+        && !all_end(processes, children, deadline).await?
+    {
+        let text = format!(
+            "`{program}` on {name} left child processes behind at a stop, and the description rules out the SIGKILL that they get; \
+             let it `exec` its server, or stop its children and wait for them"
+        );
+        deployment.recorder.tell(RuledOutCrash { program }.note(Some(name), &text));
+        deployment.recorder.tell(plain("warning", None, text));
+    }
+    Ok(exit)
 }
 
-/// Stops the children that have outlived their program, such as a server behind a shell. Returns whether all have ended in time.
-async fn stop_orphans(
-    processes: &dyn Processes,
-    mut children: Vec<u64>,
-    exit: Exit,
-    deadline: Instant,
-) -> Result<bool, Error> {
+async fn all_end(processes: &dyn Processes, children: Vec<u64>, deadline: Instant) -> Result<bool, Error> {
     const LOOK_EVERY: Duration = Duration::from_millis(20);
-    // A program that has handled the signal may have passed it on, and many servers take a second one as an order to abort.
-    let head_start = if exit == Exit::Signal(SIGTERM) { Duration::ZERO } else { ORPHANS_END_BY_THEMSELVES };
-    let mut signal_at = Some(Instant::now() + head_start);
-    loop {
-        let signal = signal_at.take_if(|at| *at <= Instant::now()).map_or(0, |_| SIGTERM);
-        let mut alive = Vec::new();
-        for child in children {
-            alive.extend(processes.signal(child, signal)?.then_some(child));
+    for child in children {
+        while processes.is_alive(child)? {
+            if Instant::now() >= deadline {
+                return Ok(false);
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
         }
-        if alive.is_empty() || Instant::now() >= deadline {
-            return Ok(alive.is_empty());
-        }
-        children = alive;
-        tokio::time::sleep(LOOK_EVERY).await;
     }
+    Ok(true)
 }
 
 /// Whether the system promises nothing after SIGKILL.

@@ -178,7 +178,7 @@ pub mod own {
     #[doc(hidden)]
     pub const SET_DATE: u64 = 0x5351_0032;
     /// Kills a descendant of a process: its id, a number that selects one, the size of a small process, and 16 bytes for the victim's name.
-    /// Returns 1 if there was any. Without those bytes it kills none, and returns the id of that member of the living family, or 0 after the last.
+    /// Returns 1 if there was any. Without those bytes it kills none, and returns the id of that member of its living family and session, or 0 after the last.
     #[doc(hidden)]
     pub const KILL_CHILD: u64 = 0x5351_0033;
     /// Limits the descriptors of a process and its descendants: its id, and how many more they may open.

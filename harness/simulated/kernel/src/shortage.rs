@@ -57,10 +57,13 @@ impl Kernel {
         program: &mut P,
     ) -> i64 {
         let Some(root) = self.process_of(id as u32) else { return 0 };
-        let mut family = self.places().filter(|it| self.is_below(*it, root));
         if name == 0 {
-            return family.nth(choice as usize).map_or(0, |it| self.processes[it].id.into());
+            let is_in_session =
+                |it: usize| self.processes[it].life == Life::Alive && self.processes[it].session == id as u32;
+            let mut members = self.places().filter(|it| self.is_below(*it, root) || is_in_session(*it));
+            return members.nth(choice as usize).map_or(0, |it| self.processes[it].id.into());
         }
+        let family = self.places().filter(|it| self.is_below(*it, root));
         let is_large = |it: usize| self.processes[it].allocated > small;
         let has_large = family.clone().any(is_large);
         let mut children = family.filter(|it| *it != root && is_large(*it) == has_large);

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use squall_cluster::processes::{ChildCrash, Processes, SMALL};
 use squall_cluster::{Error, Node};
 use squall_kernel::own;
@@ -29,9 +27,8 @@ impl Processes for SimulatedNode {
         Ok(family(program)?.into_iter().filter(|id| *id != u64::from(program)).collect())
     }
 
-    fn signal(&self, process: u64, signal: i32) -> Result<bool, Error> {
-        let (pid, signal) = (Pid::from_raw(process as i32), Signal::try_from(signal).ok());
-        Ok(family(process as u32)?.contains(&process) && signal.is_none_or(|it| kill(pid, it).is_ok()))
+    fn is_alive(&self, process: u64) -> Result<bool, Error> {
+        Ok(family(process as u32)?.contains(&process))
     }
 
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {

@@ -23,7 +23,7 @@ pub trait Processes: Send + Sync {
     /// Kills one of the programs' descendants, which `choice` selects, and returns its name. `None` if none is worth killing.
     fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error>;
 
-    /// The living descendants of a program, and the other processes of its session. Their numbers are for [`Processes::is_alive`], and never come to mean another process.
+    /// The living descendants of a program, and the other processes of its session, even after its end. Their numbers are for [`Processes::is_alive`], and never come to mean another process.
     fn descendants(&self, _program: u32) -> Result<Vec<u64>, Error> {
         Ok(Vec::new())
     }

@@ -490,9 +490,13 @@ impl<'a> ActiveRun<'a> {
         ready::wait(&self.deployment, self.spec.op_timeout, self.spec.ready_limit).await?;
         self.note_crashed_children()?;
         self.served.store(true, Ordering::Relaxed);
-        // A role's program may have ended since its probe. That was excused as a part of the start, so it fails the start.
-        let of_roles = described::roles(&*self.spec.target).iter().flat_map(|role| role.nodes.clone());
-        crate::failed_start::none_exited(&self.deployment, of_roles)?;
+        // A program may have ended since its probe, or unnoticed by it. That was excused as a part of the start, so it fails the start.
+        let is_member =
+            |node: &usize| self.deployment.roll.standing(*node) == crate::membership::Standing::Member;
+        crate::failed_start::none_exited(
+            &self.deployment,
+            (0..self.deployment.nodes.len()).filter(is_member),
+        )?;
         self.survived.note_served();
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {

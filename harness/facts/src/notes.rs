@@ -188,7 +188,7 @@ notes! {
         within_nanos: Option<u64>,
     }
 
-    /// A stop has killed children of a program, although the system promises nothing after SIGKILL.
+    /// A stop has killed a program or its children, although the system promises nothing after SIGKILL.
     "ruled-out-crash" => RuledOutCrash<'a> {
         program: &'a str,
     }

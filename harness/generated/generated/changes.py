@@ -108,6 +108,25 @@ def stop_a_shell(dice: Dice, project: Project, ending: str) -> None:
     ]
 
 
+def add_a_late_saver(dice: Dice, project: Project) -> None:
+    """It saves in a child process that it starts at SIGTERM."""
+    need_a_stop(project)
+    steps = [
+        "mkdir dirty || exit 1",
+        "trap '(sleep 0.5; rmdir dirty) & kill $idle; exit' TERM",
+        "sleep 100000 & idle=$!; wait",
+    ]
+    project.roles["saver"] = {"command": "; ".join(steps)}
+    stop = {"at": "3s", "for": "500ms", "fault": "stop", "on": "saver"}
+    project.campaign["schedule"] = [stop]
+
+
+def end_unnoticed(dice: Dice, project: Project) -> None:
+    """The server ends at once, and its probe does not depend on it."""
+    project.roles["db"] |= {"command": "exit 2", "ready": {"command": ["true"]}}
+    project.roles["db"].pop("healed", None)
+
+
 def add_a_courier(dice: Dice, project: Project) -> None:
     """It flushes neither its rename nor its receipt, and relies on the order of the journal."""
     steps = [

@@ -149,6 +149,17 @@ TWISTS: dict[str, Twist] = {
     "loses-beside-a-courier": Twist(
         {**OWN, **SCHEDULED}, LOSES, prepare=changes.add_a_courier, weight=1
     ),
+    "loses-beside-a-late-saver": Twist(
+        {**OWN, **SCHEDULED, **ALONE, "programs": "no", "apps": "0"},
+        LOSES,
+        prepare=changes.add_a_late_saver,
+        weight=1,
+    ),
+    "ends-before-its-probe": Twist(
+        {**SCHEDULED, **UNRESTARTED, "way": "health", "form": "plain", "apps": "0"},
+        change=changes.end_unnoticed,
+        weight=1,
+    ),
     "loses-beside-a-rejoin": Twist(
         {**OWN, **SCHEDULED, "apps": "3", "language": "c", "membership": "yes"},
         LOSES,

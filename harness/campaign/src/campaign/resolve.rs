@@ -225,16 +225,7 @@ impl Campaign {
                         Err(e) => warnings.push(format!("{e:#}; `{}` was dropped", choice.name)),
                     }
                 }
-                (None, None) => {
-                    // The options may avoid what it would include by default.
-                    if let Some(key) = ruled_out_by(choice).filter(|_| choice.options.is_null()) {
-                        warnings.push(format!(
-                            "`{}` runs because it was asked for, although `{key}` rules it out; a violation may be no bug",
-                            choice.name
-                        ));
-                    }
-                    kept.push(choice.clone());
-                }
+                (None, None) => kept.push(choice.clone()),
                 (Some(why), _) => {
                     let (fault, target) = (&choice.name, target.name());
                     let text = format!("the target `{target}` does not support the fault `{fault}`: {why}");
@@ -252,6 +243,13 @@ impl Campaign {
             );
             return Err(Complaint::new(text, of.target.at));
         }
+        let asked = kept.iter().chain(self.schedule.iter().flat_map(|step| &step.faults));
+        // The options of `rotate` may replace its default ways.
+        let asked = asked.filter(|it| it.name != "rotate" || it.options.get("by").is_none());
+        let despite = BTreeSet::from_iter(asked.filter_map(|it| Some((&it.name, ruled_out_by(it)?))));
+        warnings.extend(despite.into_iter().map(|(name, key)| {
+            format!("`{name}` runs because it was asked for, although `{key}` rules it out; a violation may be no bug")
+        }));
         if !destructive.is_empty() {
             let names = destructive.join(", ");
             warnings.push(format!("`all` leaves out the faults that can destroy acknowledged data: {names}"));

@@ -56,7 +56,9 @@ impl Loaded {
     pub(crate) fn differs_from(&self, run: &Path) -> Result<bool, Error> {
         let Some(mut stored) = read(run) else { return Ok(false) };
         forget_obtained_images(&mut stored);
-        Ok(!changes(&stored, &self.stored_json(None)?).is_empty())
+        let now = self.stored_json(None)?;
+        // What is left out decides how nodes are stopped and restarted.
+        Ok(stored["variations"] != now["variations"] || !changes(&stored, &now).is_empty())
     }
 
     /// Writes the system into the folder of a run.

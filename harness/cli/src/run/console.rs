@@ -39,7 +39,9 @@ impl RunObserver for Console {
 impl CampaignObserver for Console {
     fn campaign_started(&self, campaign: &Campaign, plans: &[RunPlan], folder: &Path, resumed: bool) {
         if resumed {
-            note(&format!("resuming {}", folder.display()));
+            let caveat =
+                "the results that it keeps may be older than your latest change of a program or file";
+            say(&format!("warning: resuming {}; {caveat}", folder.display()));
         }
         // Simulated commands without faults, such as those of crash states, take as long as they compute.
         let computes = |plan: &RunPlan| {

@@ -397,6 +397,9 @@ pub fn a_described_target_that_fails_is_one_clear_error() {
     refused(&done, &["`no-such-database`", "not on the PATH"]);
     let done = changed("target.yaml", program, "\"echo no luck today; exit 3\"");
     refused(&done, &["ended while starting (exit code 3)", "no luck today"]);
+    // Its probe does not notice that.
+    let done = crate::scripted::Scripted::new("exit 3", "").ends_with(255, crate::scripted::RUN);
+    assert!(done.stderr.contains("ended while starting (exit code 3)"), "{}", done.stderr);
     let done = changed("target.yaml", "# setup:", "setup: [{command: \"echo no room >&2; exit 4\"}]\n#");
     refused(&done, &["the set-up", "exit code 4", "no room"]);
     let away = "\"(sleep 2; exec python3 {dir}/server.py {address} {port.client}) & exit 0\"";

@@ -19,7 +19,7 @@ fn finished(project: &Scripted, provider: &str) -> String {
     project.write("campaign.yaml", CAMPAIGN);
     project.ends_with(0, &format!("{RUN} --provider {provider}"));
     let resume = format!("{RUN} --provider {provider} --resume");
-    project.ends_with(0, &resume);
+    assert!(project.ends_with(0, &resume).stderr.contains("may be older than your latest change"));
     assert!(!project.path("store/latest/interrupted").exists(), "a run was repeated");
     resume
 }
@@ -44,4 +44,10 @@ fn an_edited_description() {
     let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
     project.write("target.yaml", text.replace("FATAL", "PANIC"));
     project.ends_with(1, &resume);
+
+    let project = Scripted::new("", "");
+    let resume = finished(&project, "simulated");
+    project.write("target.yaml", format!("{text}vary: {{leave_out: [crashes]}}"));
+    project.ends_with(0, &resume);
+    assert!(project.path("store/latest/interrupted").exists(), "no run was repeated");
 }

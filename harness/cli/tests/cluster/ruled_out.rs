@@ -69,6 +69,8 @@ fn no_crash_loop_is_hidden() {
 fn a_stop_that_hangs() {
     for keys in ["vary: {leave_out: [crashes]}", "refuses: {kill: it needs a clean shutdown}"] {
         judge("trap '' TERM", keys, STOP, 255, "did not end within 60 s of SIGTERM");
+        let script = "mkdir dirty || echo FATAL an unclean shutdown; trap '' TERM";
+        judge(script, keys, &STOP.replace("stop", "{stop: {grace: 3s}}"), 2, "did not end within 3 s");
     }
 }
 
@@ -77,6 +79,7 @@ fn a_shell() {
     judge("sleep 1000", keys, STOP, 0, "left child processes behind");
     let (hides, forwards) =
         ("python3 $here/db.py; exit 1", "python3 $here/db.py & trap 'kill $!; exit' TERM; wait; exit 1");
+    let saves_late = "mkdir dirty || echo FATAL; trap '(sleep 0.5; rmdir dirty) & kill $it; exit' TERM; sleep 1000 & it=$!; wait";
     let brief = STOP.replace("stop", "{stop: {grace: 3s}}");
     for (script, provider, stop, code) in [
         (hides, "simulated", STOP, 2),
@@ -87,6 +90,8 @@ fn a_shell() {
         (forwards, "simulated", STOP, 0),
         (forwards, "simulated", &brief, 0),
         (forwards, "local", STOP, 0),
+        (saves_late, "simulated", STOP, 0),
+        (saves_late, "local", STOP, 0),
     ] {
         let project = Scripted::new(script, keys);
         let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
@@ -108,7 +113,9 @@ fn a_hunt_behind_a_shell() {
 
 fn asked_for() {
     for keys in ["vary: {leave_out: [crashes]}", "refuses: {kill: it needs a clean shutdown}"] {
-        judge("", keys, "faults: [restart-all]", 0, "`restart-all` runs because it was asked for");
+        for campaign in ["faults: [restart-all]", "schedule: [{at: 1s, for: 1s, fault: restart-all}]"] {
+            judge("", keys, campaign, 0, "`restart-all` runs because it was asked for");
+        }
         let said =
             Scripted::new("", keys).ends_with(0, "hunt target.yaml --seeds 2 --seed 1 --no-harms").stderr;
         assert!(!said.contains("asked for"), "{said}");

@@ -99,8 +99,8 @@ pub(crate) fn stop_grace(deployment: &Deployment, node: usize, asked: Duration) 
     }
 }
 
-/// Stops a program within `left` of its `grace`. Fails if that comes to a crash which the system rules out, because nothing after it
-/// could be judged. A short `grace` asks for one.
+/// Stops a program within `left` of its `grace`. If that comes to a crash which the system rules out, nothing after it can be
+/// judged: that is noted, or an error if the program does not end in any reasonable time.
 pub(super) async fn stop(
     deployment: &Deployment,
     node: usize,
@@ -108,51 +108,71 @@ pub(super) async fn stop(
     (grace, left): (Duration, Duration),
 ) -> Result<Exit, Error> {
     let host = &deployment.nodes[node];
-    let (name, needs_a_stop) = (host.name(), rules_out_crashes(deployment) && !grace.is_zero());
-    let processes = host.processes().filter(|_| needs_a_stop);
-    let children = match (host.state(program), processes) {
-        (ProgramState::Running { pid }, Some(processes)) => processes.descendants(pid)?,
-        _ => Vec::new(),
-    };
-    let begun = Instant::now();
-    let exit = host.stop(program, left).await?;
-    let patience = match exit {
-        Exit::Signal(SIGKILL) if needs_a_stop && grace >= STOP_GRACE_WITHOUT_CRASHES => {
-            return Err(Error::Target(format!(
-                "`{program}` on {name} did not end within {} s of SIGTERM, and the description rules out SIGKILL; let it handle the \
-                 signal, or give `stop` a longer `grace`",
-                grace.as_secs()
-            )));
+    if !rules_out_crashes(deployment) || grace.is_zero() {
+        return Ok(host.stop(program, left).await?);
+    }
+    let family = match (host.state(program), host.processes()) {
+        (ProgramState::Running { pid }, Some(processes)) => {
+            Some(Family { processes, pid, known: processes.descendants(pid)? })
         }
-        Exit::Signal(SIGKILL) => return Ok(exit),
-        Exit::Signal(SIGTERM) => UNSIGNALLED_ORPHANS_END,
-        _ => ORPHANS_END,
+        _ => None,
     };
-    let deadline = (Instant::now() + patience).min(begun + left);
-    if let Some(processes) = processes
-        && !all_end(processes, children, deadline).await?
-    {
+    let (name, seconds, begun) = (host.name(), grace.as_secs_f64(), Instant::now());
+    let exit = host.stop(program, left).await?;
+    let patience = if exit == Exit::Signal(SIGTERM) { UNSIGNALLED_ORPHANS_END } else { ORPHANS_END };
+    let text = if exit == Exit::Signal(SIGKILL) {
         let text = format!(
+            "`{program}` on {name} did not end within {seconds} s of SIGTERM, and the description rules out SIGKILL; let it handle \
+             the signal, or give `stop` a longer `grace`"
+        );
+        if grace >= STOP_GRACE_WITHOUT_CRASHES {
+            return Err(Error::Target(text));
+        }
+        text
+    } else if let Some(family) = family
+        && !family.ends_by((Instant::now() + patience).min(begun + left)).await?
+    {
+        format!(
             "`{program}` on {name} left child processes behind at a stop, and the description rules out the SIGKILL that they get; \
              let it `exec` its server, or stop its children and wait for them"
-        );
-        deployment.recorder.tell(RuledOutCrash { program }.note(Some(name), &text));
-        deployment.recorder.tell(plain("warning", None, text));
-    }
+        )
+    } else {
+        return Ok(exit);
+    };
+    deployment.recorder.tell(RuledOutCrash { program }.note(Some(name), &text));
+    deployment.recorder.tell(plain("warning", None, text));
     Ok(exit)
 }
 
-async fn all_end(processes: &dyn Processes, children: Vec<u64>, deadline: Instant) -> Result<bool, Error> {
-    const LOOK_EVERY: Duration = Duration::from_millis(20);
-    for child in children {
-        while processes.is_alive(child)? {
+/// The processes that a program has started.
+struct Family<'a> {
+    processes: &'a dyn Processes,
+    pid: u32,
+    /// Those from before its end, which may have left its session.
+    known: Vec<u64>,
+}
+
+impl Family<'_> {
+    async fn ends_by(&self, deadline: Instant) -> Result<bool, Error> {
+        const LOOK_EVERY: Duration = Duration::from_millis(20);
+        while self.is_alive()? {
             if Instant::now() >= deadline {
                 return Ok(false);
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
+        Ok(true)
     }
-    Ok(true)
+
+    fn is_alive(&self) -> Result<bool, Error> {
+        for child in &self.known {
+            if self.processes.is_alive(*child)? {
+                return Ok(true);
+            }
+        }
+        // A shutdown can start further ones.
+        Ok(!self.processes.descendants(self.pid)?.is_empty())
+    }
 }
 
 /// Whether the system promises nothing after SIGKILL.

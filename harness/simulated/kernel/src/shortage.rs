@@ -56,13 +56,19 @@ impl Kernel {
         [id, choice, small, name, ..]: [u64; 6],
         program: &mut P,
     ) -> i64 {
-        let Some(root) = self.process_of(id as u32) else { return 0 };
+        let root = self.process_of(id as u32);
         if name == 0 {
             let is_in_session =
                 |it: usize| self.processes[it].life == Life::Alive && self.processes[it].session == id as u32;
-            let mut members = self.places().filter(|it| self.is_below(*it, root) || is_in_session(*it));
-            return members.nth(choice as usize).map_or(0, |it| self.processes[it].id.into());
+            let is_member =
+                |it: &usize| root.is_some_and(|root| self.is_below(*it, root)) || is_in_session(*it);
+            return self
+                .places()
+                .filter(is_member)
+                .nth(choice as usize)
+                .map_or(0, |it| self.processes[it].id.into());
         }
+        let Some(root) = root else { return 0 };
         let family = self.places().filter(|it| self.is_below(*it, root));
         let is_large = |it: usize| self.processes[it].allocated > small;
         let has_large = family.clone().any(is_large);

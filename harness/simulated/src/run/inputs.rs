@@ -170,6 +170,9 @@ impl Recorder {
         if simulated || in_image.is_none() && path.starts_with(&self.dir) {
             return;
         }
+        if let Some(source) = python_source(path) {
+            self.add(&source, &source, by_system);
+        }
         let path = in_image.map_or_else(|| path.to_owned(), |rest| Path::new("/").join(rest));
         // Files without a name are memory that the simulation has made up.
         let Some(about) = std::fs::metadata(through).ok().filter(|it| it.is_file() && it.nlink() > 0) else {
@@ -213,6 +216,14 @@ impl Recorder {
         (self.inputs.programs, self.inputs.folders) = (around.programs(), around.listed.clone());
         std::fs::write(self.dir.join(FILE), serde_json::to_string_pretty(&self.inputs)? + "\n")
     }
+}
+
+/// The source of a project's compiled Python module. Python does not open it while its time and size are the same.
+fn python_source(compiled: &Path) -> Option<PathBuf> {
+    let cache = compiled.parent().filter(|it| it.ends_with("__pycache__"))?;
+    let (module, _) = compiled.file_name()?.to_str()?.split_once('.')?;
+    let is_installed = compiled.iter().any(|part| part.as_encoded_bytes().starts_with(b"python3"));
+    (!is_installed).then(|| cache.with_file_name(format!("{module}.py")))
 }
 
 /// Identifies a file's content without reading it: device, inode and size, and the time of the latest change.
@@ -300,6 +311,17 @@ mod tests {
         recorder.add_all(script.path());
         recorder.add_all(Path::new("/proc/version"));
         assert_eq!(Vec::from_iter(recorder.inputs.files.keys().map(Path::new)), [script.path()]);
+    }
+
+    #[test]
+    fn the_source_of_a_compiled_module_is_an_input() {
+        let (run, project) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        std::fs::create_dir(project.path().join("__pycache__")).unwrap();
+        let files = ["__pycache__/check.cpython-311.pyc", "check.py"].map(|it| project.path().join(it));
+        files.iter().for_each(|file| std::fs::write(file, "").unwrap());
+        let mut recorder = Recorder::new(run.path(), Placement::ByLinux).unwrap();
+        recorder.add(&files[0], &files[0], false);
+        assert_eq!(Vec::from_iter(recorder.inputs.only_of_test.iter().map(Path::new)), files);
     }
 
     #[test]

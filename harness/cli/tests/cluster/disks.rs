@@ -25,6 +25,11 @@ pub fn tests() -> Vec<Test> {
         with_cc("flushes_save_what_linux_saves_in_crash_states", in_crash_states),
         clusters("a_flushed_mapping_warns_on_local", flushed_mapping).needs(python).needs(can(Disk)),
         clusters("an_undone_cut_within_a_page_warns_on_local", undone_cut).needs(python).needs(can(Disk)),
+        Test::new("a_failed_flush_keeps_the_offsets_in_a_simulation", || failed_flush("simulated"))
+            .needs(python),
+        clusters("a_failed_flush_keeps_the_offsets_on_local", || failed_flush("local"))
+            .needs(python)
+            .needs(can(Disk)),
         Test::new("too_many_unflushed_files_warn_in_a_simulation", || many_files("simulated")).needs(python),
         clusters("too_many_unflushed_files_warn_on_local", || many_files("local"))
             .needs(python)
@@ -173,6 +178,35 @@ fn undone_cut() {
         let done = cut_power(dir.path(), "local", 1, json!(["python3", "-S", "-c", script]));
         assert_eq!(done.stderr.contains("the page in which the file was cut"), warns, "{}", done.stderr);
     }
+}
+
+fn failed_flush(provider: &str) {
+    const WRITER: &str = "import os, time
+to, source = os.open('log', os.O_WRONLY | os.O_CREAT | os.O_DSYNC), os.open('source', os.O_RDWR | os.O_CREAT)
+os.ftruncate(source, 1 << 20)
+offsets = lambda: [os.lseek(it, 0, os.SEEK_CUR) for it in (to, source)]
+calls = {
+    'write': [to, b'x'], 'writev': [to, [b'x', b'y']], 'pwrite': [to, b'x', 0], 'sendfile': [to, source, None, 3],
+    'copy_file_range': [source, to, 3],
+}
+while not time.sleep(0.05):
+    for name, arguments in calls.items():
+        before = offsets()
+        try: getattr(os, name)(*arguments)
+        except OSError: print(name, 'kept' if offsets() == before else 'moved', flush=True)";
+    let project = crate::scripted::Scripted::new("exec python3 -S $here/writer.py", "");
+    project.write("writer.py", WRITER);
+    let error = "{disk-error: {calls: [fsync], share: 0.5}}";
+    project.write(
+        "campaign.yaml",
+        format!("targets: [target.yaml]\nschedule: [{{at: 500ms, for: 3s, fault: {error}}}]"),
+    );
+    project.ends_with(
+        0,
+        &format!("run campaign.yaml --provider {provider} --nodes 1 --seed 1 --warm-up 0s --time-limit 4s"),
+    );
+    let log = std::fs::read_to_string(format!("{}/nodes/n1/app.log", project.latest())).expect("a log");
+    assert!(log.contains("writev kept") && !log.contains("moved"), "{log}");
 }
 
 fn many_files(provider: &str) {

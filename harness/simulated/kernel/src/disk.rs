@@ -187,6 +187,9 @@ impl Kernel {
     pub fn at_disk<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
         let answer = core::mem::take(&mut self.answer);
         if answer < 0 {
+            if self.touched.how == Touch::Flush && self.touched.flags & ONLY_WRITTEN != 0 {
+                self.rewind(call, self.touched.len, program);
+            }
             return Step::Done(answer);
         }
         let (late, call) = ((answer & !DONE) as u64, &mut { *call });
@@ -213,6 +216,30 @@ impl Kernel {
                 Step::Done(result) if late > 0 => self.wait(Wait::Disk, result as u64, self.now + late),
                 step => step,
             },
+        }
+    }
+
+    /// Takes back the offsets that a write has advanced. If its flush fails, Linux keeps the data but not these, so a retry overwrites it.
+    fn rewind<P: Program>(&mut self, call: &Call, written: u64, program: &mut P) {
+        let [a, b, c, d, ..] = call.args;
+        // Descriptors, each with the address of the offset that is used instead of its own.
+        let sides: &[(u64, u64)] = match call.number {
+            nr::WRITE | nr::WRITEV => &[(a, 0)],
+            nr::PWRITEV2 if d == u64::MAX => &[(a, 0)],
+            nr::COPY_FILE_RANGE | nr::SPLICE => &[(a, b), (c, d)],
+            nr::SENDFILE => &[(a, 0), (b, c)],
+            _ => &[],
+        };
+        for &(descriptor, offset) in sides {
+            if offset != 0 {
+                let advanced = program.u64(offset);
+                program.put_u64(offset, &[advanced.wrapping_sub(written)]);
+            } else if self.file(descriptor) == 0 {
+                program.native(&Call {
+                    number: nr::LSEEK,
+                    args: [descriptor, written.wrapping_neg(), FROM_HERE, 0, 0, 0],
+                });
+            }
         }
     }
 

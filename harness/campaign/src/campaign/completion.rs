@@ -13,6 +13,10 @@ use crate::internal::descriptions;
 use crate::registry::suits;
 use crate::{Refused, Registry, systems};
 
+const REGISTER: &str = "register";
+/// It needs only reads and writes, but checks no model that is stronger than its own.
+const CAUSAL: &str = "causal";
+
 impl Campaign {
     /// Replaces the names of shipped systems with the paths of their descriptions.
     pub fn locate_systems(&mut self, registry: &Registry) -> Result<(), Refused> {
@@ -35,25 +39,36 @@ impl Campaign {
         // Resolving the campaign reports a target that cannot be built.
         let targets: Vec<_> =
             self.targets.iter().filter_map(|t| registry.make_target(&t.name, &t.options).ok()).collect();
-        let fits = |name: &&str| {
-            let workload =
-                registry.make_workload(name, &Json::Null).ok().filter(|w| !w.functions().is_empty());
+        let make = |it: &Choice| registry.make_workload(&it.name, &it.options).ok();
+        let fits = |choice: &Choice| {
+            let workload = make(choice).filter(|w| !w.functions().is_empty());
             workload.is_some_and(|workload| targets.iter().all(|target| suits(&**target, &*workload)))
         };
+        let plain_register = Choice { options: serde_json::json!({"cas": 0}), ..Choice::named(REGISTER) };
+        if let Some(default) = self.workloads.iter_mut().find(|it| it.options.get("consistency").is_some()) {
+            // A model that was asked for is meant for the default workload.
+            if default.name == REGISTER && !fits(&Choice::named(REGISTER)) && fits(&plain_register) {
+                default.options["cas"] = 0.into();
+            }
+            return;
+        }
         let names = registry.workloads().iter().map(|kind| kind.name);
         let weaker = targets.iter().any(|target| MayLose::of(&**target).is_some()).then_some(PREFIX);
         let candidates =
             weaker.into_iter().chain(self.workloads.iter().map(|default| &*default.name)).chain(names);
-        let fitting: Vec<&str> = candidates.filter(fits).collect();
-        let checks_promises = |name: &&&str| {
-            registry.make_workload(name, &Json::Null).is_ok_and(|workload| {
+        let fitting: Vec<Choice> = candidates.map(Choice::named).filter(fits).collect();
+        let checks_promises = |choice: &&Choice| {
+            make(choice).is_some_and(|workload| {
                 targets.iter().all(|target| workload.checks(&workload.consistency(target.promises())).is_ok())
             })
         };
         // If none can, resolving the campaign says why the first cannot.
-        if let Some(name) = fitting.iter().find(checks_promises).or(fitting.first()) {
-            self.workloads = vec![Choice::named(name)];
-        }
+        let Some(chosen) = fitting.iter().find(checks_promises).or(fitting.first()) else { return };
+        let checks_less = chosen.name == CAUSAL
+            && make(chosen).is_some_and(|it| {
+                targets.iter().any(|target| it.consistency(target.promises()) != target.promises())
+            });
+        self.workloads = vec![if checks_less { plain_register } else { chosen.clone() }];
     }
 
     /// A warning if described targets support operations that only other workloads send.
@@ -61,7 +76,9 @@ impl Campaign {
     pub fn warning_of_unsent_operations(&self, registry: &Registry) -> Option<String> {
         const NAMED: usize = 5;
         let make = |name: &str| registry.make_workload(name, &Json::Null).ok();
-        let chosen = make(&self.workloads.first()?.name)?;
+        let first = self.workloads.first()?;
+        let chosen =
+            registry.make_workload(&first.name, &first.options).ok().or_else(|| make(&first.name))?;
         let targets = self.targets.iter().filter_map(|it| registry.make_target(&it.name, &it.options).ok());
         let described: Vec<_> = targets.filter(|it| it.described().is_some()).collect();
         let others = registry.workloads().iter().filter_map(|kind| make(kind.name));
@@ -151,6 +168,37 @@ impl Campaign {
 mod tests {
     use super::*;
 
+    fn of_client(dir: &std::path::Path, supports: &str, promise: &str) -> Campaign {
+        let file = dir.join("target.yaml");
+        let text = format!(
+            "name: db\nprograms: [{{name: db, command: db}}]\nports: {{client: 1}}\nready: {{port: client}}\n\
+             client: {{command: client}}\nsupports: [{supports}]\npromises: {promise}"
+        );
+        std::fs::write(&file, text).unwrap();
+        Campaign { targets: vec![Choice::named(file.to_str().unwrap())], ..Campaign::built_in() }
+    }
+
+    #[test]
+    fn reads_and_writes_are_checked_against_the_whole_promise() {
+        for supports in ["read, write", "read, write, cas"] {
+            for promise in ["linearizable", "sequential", "causal", "strict-serializable", "serializable"] {
+                let (dir, registry) = (tempfile::tempdir().unwrap(), Registry::default());
+                let mut campaign = of_client(dir.path(), supports, promise);
+                campaign.choose_workload(&registry);
+                assert_eq!(campaign.resolve(&registry).unwrap()[0].consistency, promise, "{supports}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_model_can_be_asked_of_a_client_without_cas() {
+        let (dir, registry) = (tempfile::tempdir().unwrap(), Registry::default());
+        let mut campaign = of_client(dir.path(), "read, write", "causal");
+        campaign.workloads[0].options = serde_json::json!({"consistency": "linearizable"});
+        campaign.choose_workload(&registry);
+        assert_eq!(campaign.resolve(&registry).unwrap()[0].consistency, "linearizable");
+    }
+
     #[test]
     fn the_default_workload_can_check_the_promise() {
         for (promise, workload, unsent) in [
@@ -158,14 +206,7 @@ mod tests {
             ("snapshot-isolation", "append", "`set.add`, `set.read`, which"),
         ] {
             let dir = tempfile::tempdir().unwrap();
-            let file = dir.path().join("target.yaml");
-            let text = format!(
-                "name: db\nprograms: [{{name: db, command: db}}]\nports: {{client: 1}}\nready: {{port: client}}\n\
-                 client: {{command: client}}\nsupports: [set.add, set.read, append.txn]\npromises: {promise}"
-            );
-            std::fs::write(&file, text).unwrap();
-            let mut campaign =
-                Campaign { targets: vec![Choice::named(file.to_str().unwrap())], ..Campaign::built_in() };
+            let mut campaign = of_client(dir.path(), "set.add, set.read, append.txn", promise);
             campaign.choose_workload(&Registry::default());
             assert_eq!(campaign.workloads[0].name, workload);
             let warning = campaign.warning_of_unsent_operations(&Registry::default()).unwrap();

@@ -46,9 +46,10 @@ pub(crate) fn load_for(
     campaign.locate_systems(registry)?;
     campaign.targets.iter_mut().try_for_each(|target| prepare_target(registry, target))?;
     squall_campaign::internal::withhold_secrets_of_upgrades(&mut campaign);
-    let is_default = args.workload.is_empty() && args.consistency.is_none();
-    if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
-        campaign.find_templates(registry);
+    if args.workload.is_empty() && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
+        if args.consistency.is_none() {
+            campaign.find_templates(registry);
+        }
         campaign.choose_workload(registry);
     }
     campaign.choose_faults(registry);

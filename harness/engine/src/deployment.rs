@@ -11,6 +11,7 @@ pub(crate) mod leader;
 mod life;
 pub(crate) mod lifecycle;
 pub mod losses;
+mod own_exits;
 pub(crate) mod proxy;
 pub(crate) mod published;
 mod quiet;
@@ -82,6 +83,10 @@ pub struct Deployment {
     /// Keeps injections apart that would undo each other.
     #[doc(hidden)]
     pub turns: turns::Turns,
+    /// Whether the campaign restarts programs that end by themselves.
+    #[doc(hidden)]
+    pub has_watchdog: bool,
+    pub(crate) own_exits: own_exits::OwnExits,
     proxy: proxy::Proxy,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
@@ -157,6 +162,8 @@ impl Deployment {
         Deployment {
             holds: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             wants: nodes.iter().map(|_| AsyncMutex::default()).collect(),
+            has_watchdog: false,
+            own_exits: own_exits::OwnExits::default(),
             revivals: nodes.iter().map(|_| AtomicU64::default()).collect(),
             kills: nodes.iter().map(|_| AtomicU64::default()).collect(),
             lives: nodes.iter().map(|_| Default::default()).collect(),
@@ -432,6 +439,7 @@ impl Deployment {
         let mut holds = self.holds[node].lock().await;
         holds.down.insert(id);
         holds.owed = false;
+        let _stopping = self.own_exits.begin_stop(node);
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
                 ends.push(lifecycle::stop(self, node, &program.name, (whole, grace)).await?);

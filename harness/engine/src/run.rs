@@ -335,7 +335,7 @@ impl<'a> ActiveRun<'a> {
             stop,
         );
         let mut deployment = deployment.with_client_host(cluster.client_host.clone());
-        deployment.job_hosts = job_hosts;
+        (deployment.job_hosts, deployment.has_watchdog) = (job_hosts, spec.watchdog.is_some());
         let deployment = Arc::new(deployment.with_ready_limit(spec.ready_limit));
         progress.set(|w| {
             w.recorder = Some(recorder);

@@ -8,6 +8,18 @@ from .system import PYTHON
 
 Change = Callable[[Dice, Project], None]
 
+RETRIER = """import os, time
+log, length = os.open("log", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_DSYNC), 0
+while not time.sleep(0.1):
+    try:
+        length += os.write(log, b"x")
+    except OSError:
+        continue
+    if os.fstat(log).st_size != length:
+        time.sleep(5.5)  # An earlier exit would be excused.
+        raise SystemExit("written twice")
+"""
+
 
 def nothing(dice: Dice, project: Project) -> None:
     pass
@@ -119,6 +131,53 @@ def add_a_late_saver(dice: Dice, project: Project) -> None:
     project.roles["saver"] = {"command": "; ".join(steps)}
     stop = {"at": "3s", "for": "500ms", "fault": "stop", "on": "saver"}
     project.campaign["schedule"] = [stop]
+
+
+def support_no_cas(dice: Dice, project: Project) -> None:
+    """The workload is left to squall."""
+    project.top["supports"] = ["read", "write"]
+    at = project.flags.index("--workload")
+    del project.flags[at : at + 2]
+
+
+def add_a_retrier(dice: Dice, project: Project) -> None:
+    """It repeats a synchronous write that has failed, and relies on the offset's being the same."""
+    project.files["retrier.py"] = RETRIER
+    command = ["python3", "-S", "{dir}/retrier.py"]
+    project.roles["retrier"] = {"command": command}
+    error = {"disk-error": {"calls": ["fsync"], "share": 0.5, "on": "retrier"}}
+    project.campaign["schedule"] = [{"at": "1s", "for": "1s", "fault": error}]
+
+
+def add_a_companion(dice: Dice, project: Project) -> None:
+    """Two programs without a probe share a node. The second ends by itself: with the first at a stop, or late after a full disk."""
+    server = "touch up; trap 'rm up; sleep 0.5; exit' TERM; while sleep 0.1; do :; done"
+    workers = {
+        "stop": "sleep 0.1; while test -e up; do sleep 0.05; done",
+        "disk-full": "while echo 1 > state; do sleep 0.2; done; sleep 2.5; exit 1",
+    }
+    fault = dice.pick("companion-ends-at", workers)
+    commands = {"server": server, "worker": workers[fault]}
+    programs = [{"name": name, "command": it} for name, it in commands.items()]
+    project.roles["pair"] = {"programs": programs}
+    project.campaign["schedule"] = [
+        {"at": "2s", "for": "1s", "fault": fault, "on": "pair"}
+    ]
+
+
+def add_a_scribe(dice: Dice, project: Project) -> None:
+    """It exits at a full disk, shortly before the run ends."""
+    command = "sleep 0.3; while echo 1 > state; do sleep 0.2; done; exit 1"
+    project.roles["scribe"] = {"command": command}
+    project.campaign["time_limit"] = "4s"
+    full = {"at": "2s", "for": "1500ms", "fault": "disk-full", "on": "scribe"}
+    project.campaign["schedule"] = [full]
+
+
+def refuse_an_empty_state(dice: Dice, project: Project) -> None:
+    role = project.roles["scribe"]
+    check = "test -e state && test ! -s state && exit 1; while"
+    role["command"] = role["command"].replace("while", check)
 
 
 def end_unnoticed(dice: Dice, project: Project) -> None:

@@ -155,6 +155,24 @@ TWISTS: dict[str, Twist] = {
         prepare=changes.add_a_late_saver,
         weight=1,
     ),
+    "loses-beside-a-retrier": Twist(
+        {**OWN, **SCHEDULED}, LOSES, prepare=changes.add_a_retrier, weight=1
+    ),
+    "lags-without-cas": Twist(
+        {**CHECKED, "way": "client", "package": "none", "trial": "run", "apps": "0"},
+        {"bug": "lags", "in": "db"},
+        prepare=changes.support_no_cas,
+        weight=1,
+    ),
+    "loses-beside-a-companion": Twist(
+        {**OWN, **SCHEDULED}, LOSES, prepare=changes.add_a_companion, weight=1
+    ),
+    "cannot-start-after-a-full-disk": Twist(
+        {**SCHEDULED, **UNRESTARTED, "way": "health"},
+        prepare=changes.add_a_scribe,
+        change=changes.refuse_an_empty_state,
+        weight=1,
+    ),
     "ends-before-its-probe": Twist(
         {**SCHEDULED, **UNRESTARTED, "way": "health", "form": "plain", "apps": "0"},
         change=changes.end_unnoticed,

@@ -289,9 +289,12 @@ impl Part {
         let role = self.role.as_ref().map(|(roles, place)| &roles[*place]);
         // The ports may belong to another program, which the probes judge.
         let has_server = self.definition.programs.len() > 1 && !self.definition.ready.is_empty();
-        role.is_some_and(|role| role.keys.restart == Restart::Always && (role.ports.is_empty() || has_server))
-            && exit == Exit::Code(0)
-            && !self.lifecycle(node).is_some_and(Lifecycle::has_given_up)
+        let has_watchdog = self.deployment.get().and_then(Weak::upgrade).is_some_and(|it| it.has_watchdog);
+        let has_attempts = !self.lifecycle(node).is_some_and(Lifecycle::has_given_up);
+        role.is_some_and(|role| {
+            let returns = has_watchdog || role.keys.restart == Restart::Always && has_attempts;
+            returns && (role.ports.is_empty() || has_server) && exit == Exit::Code(0)
+        })
     }
 
     /// Runs probes. A role may have none, so its programs must also be running.

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 132] = [
+const NIGHTLY: [(&str, &str, &str); 136] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -62,6 +62,10 @@ const NIGHTLY: [(&str, &str, &str); 132] = [
     ("edit_before_a_resume", "1-3", "twist=loses-after-a-resume"),
     ("child_of_a_shutdown", "1-2", "twist=loses-beside-a-late-saver"),
     ("end_before_a_probe", "1-6", "twist=ends-before-its-probe"),
+    ("retry_of_a_synchronous_write", "1-2", "twist=loses-beside-a-retrier"),
+    ("client_without_cas", "1-3", "twist=lags-without-cas trial=run"),
+    ("exit_of_a_companion", "1-6", "twist=loses-beside-a-companion campaign-watchdog=no"),
+    ("start_after_a_full_disk", "1-2", "twist=cannot-start-after-a-full-disk"),
     ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),
     ("job_beside_a_server", "1-2", "twist=job-looks-like-a-crash-loop members=none"),
     ("emptied_check", "2", "twist=check-is-emptied trial=replay members=none apps=0"),

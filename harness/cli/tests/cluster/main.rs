@@ -7,6 +7,7 @@ mod attached;
 mod bad;
 mod blameless;
 mod clients;
+mod companions;
 mod crash;
 mod decisions;
 mod described;
@@ -91,6 +92,7 @@ fn main() -> ExitCode {
             own_faults::tests(),
             privacy::tests(),
             ruled_out::tests(),
+            companions::tests(),
             resumed::tests(),
             sham_fixes::tests(),
             tools::tests(),

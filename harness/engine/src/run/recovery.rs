@@ -412,8 +412,15 @@ impl ActiveRun<'_> {
             if waiting.is_empty() && must_stay_up {
                 // Without a workload nothing else would notice a program that fails just after its restart.
                 let is_idle = self.spec.workload.variations().is_idle;
-                waiting = self.crash_loops.watch(deployment, is_idle).await;
+                waiting =
+                    self.crash_loops.watch(deployment, is_idle || deployment.own_exits.has_excused()).await;
                 has_relapsed |= !waiting.is_empty();
+            }
+            if waiting.is_empty() {
+                for (node, what) in deployment.down_with_excuse() {
+                    waiting.push(node);
+                    last[node] = what;
+                }
             }
             if waiting.is_empty() {
                 if is_late && is_patient {
@@ -445,6 +452,7 @@ impl ActiveRun<'_> {
                 described::role_of(&*self.spec.target, node)
                     .is_some_and(|role| role.keys.restart != Restart::Never)
             };
+            deployment.revive_late_exits().await;
             let lost = waiting.iter().filter(|node| ready::ended(deployment, **node) && !restarts(**node));
             let lost: Vec<String> = lost.map(|node| deployment.name(*node)).collect();
             if tired && !lost.is_empty() && self.spec.watchdog.is_none() {

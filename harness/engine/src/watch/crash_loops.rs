@@ -86,9 +86,9 @@ impl CrashLoops {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a program of this node has failed and will be restarted.
-    pub fn failed(&self, node: usize, program: &str, ending: Ending, habits: &Habits) {
-        let period = (ending.previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
+    /// Notes that a program of this node has failed and will be restarted after a delay.
+    pub fn failed(&self, node: usize, program: &str, (ending, delay): (Ending, Duration), habits: &Habits) {
+        let period = (ending.previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1).max(delay + STAY_UP.0);
         let (program, exit, may_be_planned) =
             (program.to_owned(), ending.exit, habits.may_be_planned(ending));
         self.failures().insert(node, Failure { at: Instant::now(), period, may_be_planned, program, exit });

@@ -60,7 +60,8 @@ impl Watched {
         let (mut restarts, mut pending, mut warned) = (JoinSet::new(), BTreeMap::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
         let (begun, mut pasts, mut output) = (Instant::now(), BTreeMap::new(), LastWords::default());
-        while let Ok(event) = exits.recv().await {
+        while let Ok(mut event) = exits.recv().await {
+            event.expected |= deployment.own_exits.is_part_of_stop(index, &event);
             deployment.lives[index].end(event.at);
             let shares_node = deployment.programs(index).len() > 1;
             let first_past = || (Habits::of(has_ports, shares_node), begun, begun.elapsed());
@@ -94,6 +95,9 @@ impl Watched {
             let may_end = !serves || leaves || has_finished || is_twin || watchdog.is_some();
             let excused = may_end || deployment.excuses.now(index) || room.is_short();
             let minded = !event.expected && !excused;
+            let stays_down = serves && !event.expected && !has_finished && !is_twin && watchdog.is_none();
+            let is_described = deployment.target.described().is_some();
+            deployment.own_exits.note(index, &event.program, excused && stays_down && is_described);
             let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
             let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
@@ -141,7 +145,7 @@ impl Watched {
             let delay = if serves { watchdog } else { by_role };
             if let Some(after) = delay.filter(|_| !event.expected) {
                 let ending = Ending { exit: event.exit, previous, is_cut_short };
-                let is_job = !has_ports && !is_twin && by_role.is_some() && event.exit == Exit::Code(0);
+                let is_job = !has_ports && !is_twin && event.exit == Exit::Code(0);
                 if (serves || is_job) && !deployment.was_harmed() {
                     habits.learn(ending);
                 }
@@ -157,7 +161,7 @@ impl Watched {
                 if is_twin {
                     twins.note_restart(index);
                 } else if serves && failed {
-                    crash_loops.failed(index, &event.program, ending, habits);
+                    crash_loops.failed(index, &event.program, (ending, after), habits);
                 }
                 if serves && by_role.is_some() && (failed || !habits.is_usual(ending)) && !is_told {
                     let (program, name) = (&event.program, node.name());

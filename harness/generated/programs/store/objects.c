@@ -27,9 +27,19 @@ static long add(enum Kind kind, long key, long amount, long initial) {
     return get_one(kind, key, initial);
 }
 
+/* With the bug `lags`, a read misses the request right before it, if that was another client's write. That is sequentially consistent. */
+static long lagging(Call call, long value) {
+    static long key = NIL, before;
+    static pthread_t writer;
+    bool misses = F("read") && key == call.key && !pthread_equal(writer, pthread_self()) && sabotaged("lags");
+    long seen = misses ? before : value;
+    key = F("write") && call.key >= 0 ? call.key : NIL, before = value, writer = pthread_self();
+    return seen;
+}
+
 static bool on_register(Call call) {
-    long old = get_one(REGISTER, call.key, NIL);
-    if (F("read")) return say_integer(call, old);
+    long old = get_one(REGISTER, call.key, NIL), seen = lagging(call, old);
+    if (F("read")) return say_integer(call, seen);
     if (F("cas") && old != integer(item(call.value, 0))) return SAY("\"mismatch\"");
     put_one(REGISTER, call.key, integer(F("cas") ? item(call.value, 1) : call.value));
     return echo(call);

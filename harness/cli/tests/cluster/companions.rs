@@ -1,0 +1,73 @@
+//! Programs that no probe covers, such as a worker beside a server.
+
+use squall_testing::Test;
+
+use crate::scripted::Scripted;
+
+const RUN: &str =
+    "run campaign.yaml --provider simulated --seed 1 --warm-up 1s --time-limit 4s --faults none";
+const DISK_FULL: &str = "schedule: [{at: 1s, for: 2s, fault: disk-full}]";
+const KEYS: &str = "name: app\nvary: {nodes: [1]}\n";
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("companions_must_start_after_an_excused_exit", after_an_excused_exit),
+        Test::new("companions_are_started_after_a_late_exit", after_a_late_exit),
+        Test::new("companions_cannot_loop_behind_a_slow_watchdog", behind_a_watchdog),
+        Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
+        Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
+    ]
+}
+
+/// Runs `server` and `worker` on one node, with and without roles.
+#[track_caller]
+fn judge([server, worker]: [&str; 2], campaign: &str, code: i32) {
+    let programs = "programs: [{name: server, command: [sh, '{dir}/app.sh']}, {name: worker, command: [sh, '{dir}/worker.sh']}]";
+    let ready = "ready: {command: [test, '!', -e, /tmp/closed]}";
+    for form in
+        [format!("{KEYS}{programs}\n{ready}"), format!("name: app\nroles: {{node: {{{programs}, {ready}}}}}")]
+    {
+        let project = Scripted::new(server, "");
+        project.write("target.yaml", form);
+        project.write("worker.sh", worker);
+        project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
+        project.ends_with(code, RUN);
+    }
+}
+
+fn after_an_excused_exit() {
+    let worker = "sleep 0.3; test -e state && test ! -s state && exit 1\nwhile echo 1 > state; do sleep 0.2; done; exit 1";
+    judge(["", worker], DISK_FULL, 1);
+    judge(["", &worker.replace("test -e state", "false")], DISK_FULL, 0);
+}
+
+fn after_a_late_exit() {
+    let worker =
+        "rm -f /tmp/closed; while echo 1 > state; do sleep 0.2; done; touch /tmp/closed; sleep 3.5; exit 1";
+    judge(["", worker], DISK_FULL, 0);
+}
+
+fn behind_a_watchdog() {
+    let campaign = "watchdog: 10s\nschedule: [{at: 2s, for: 2s, fault: kill}]";
+    judge(["", "mkdir lock || { sleep 0.2; exit 1; }; exec sleep 1000"], campaign, 1);
+    judge(["", "mkdir lock || ! mkdir again || { sleep 0.2; exit 1; }; exec sleep 1000"], campaign, 0);
+}
+
+fn jobs() {
+    let project = Scripted::new("", "");
+    let roles =
+        "server: {command: 'exec sleep 1000'}, early: {command: 'sleep 0.1'}, late: {command: 'sleep 0.13'}";
+    project.write("target.yaml", format!("name: app\nroles: {{{roles}}}"));
+    project.write("campaign.yaml", "targets: [target.yaml]\nwatchdog: 2s\nrecovery_limit: 5s");
+    let said = project.ends_with(0, RUN).stderr;
+    assert!(said.contains("it counts as a job"), "{said}");
+}
+
+fn with_a_stopped_server() {
+    let server = "touch up; trap 'rm up; sleep 0.5; exit' TERM; while sleep 0.1; do :; done";
+    judge(
+        [server, "sleep 0.1; while test -e up; do sleep 0.05; done"],
+        "schedule: [{at: 1s, for: 1s, fault: stop}]",
+        0,
+    );
+}

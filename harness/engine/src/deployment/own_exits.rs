@@ -1,0 +1,84 @@
+//! Programs that end by themselves, with a reason that squall has given them: a fault, or the stop of another program of their node.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use squall_cluster::{ExitEvent, ProgramState};
+
+use super::Deployment;
+use crate::failed_start::end_of_log;
+
+#[derive(Debug, Default)]
+pub(crate) struct OwnExits(Mutex<Inner>);
+
+#[derive(Debug, Default)]
+struct Inner {
+    /// The beginning and the end of each node's latest stop.
+    stops: BTreeMap<usize, (Instant, Option<Instant>)>,
+    /// The programs, by node, whose latest exit was excused, and which no policy restarts.
+    excused: BTreeSet<(usize, String)>,
+    /// The nodes that have had their start during the recovery.
+    revived: BTreeSet<usize>,
+}
+
+/// Lasts while the programs of a node are being stopped.
+pub(super) struct Stopping<'a>(&'a OwnExits, usize);
+
+impl Drop for Stopping<'_> {
+    fn drop(&mut self) {
+        self.0.lock().stops.entry(self.1).and_modify(|(_, end)| *end = Some(Instant::now()));
+    }
+}
+
+impl OwnExits {
+    fn lock(&self) -> MutexGuard<'_, Inner> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn begin_stop(&self, node: usize) -> Stopping<'_> {
+        self.lock().stops.insert(node, (Instant::now(), None));
+        Stopping(self, node)
+    }
+
+    /// Whether a program has ended during the stop of its node, perhaps before its own turn.
+    pub fn is_part_of_stop(&self, node: usize, event: &ExitEvent) -> bool {
+        let stop = self.lock().stops.get(&node).copied();
+        stop.is_some_and(|(begin, end)| begin <= event.at && end.is_none_or(|end| event.at <= end))
+    }
+
+    /// Notes each exit. With `is_excused`, nothing has reported it and no policy restarts the program.
+    pub fn note(&self, node: usize, program: &str, is_excused: bool) {
+        let (excused, key) = (&mut self.lock().excused, (node, program.to_owned()));
+        _ = if is_excused { excused.insert(key) } else { excused.remove(&key) };
+    }
+
+    /// Whether there is such a program. It may have been started again, and fail a moment later.
+    pub fn has_excused(&self) -> bool {
+        !self.lock().excused.is_empty()
+    }
+}
+
+impl Deployment {
+    /// The nodes that must serve, but lack a program since an excused exit, each with what has happened. Their probes may not notice.
+    pub(crate) fn down_with_excuse(&self) -> BTreeMap<usize, String> {
+        let excused = self.own_exits.lock().excused.clone();
+        let describe = |(node, program): (usize, String)| {
+            let ProgramState::Exited(exit) = self.nodes[node].state(&program) else { return None };
+            let is_needed = self.must_serve(node) && self.programs(node).iter().any(|it| it.name == program);
+            let log = || end_of_log(&*self.nodes[node], &program);
+            is_needed.then(|| (node, format!("`{program}` has ended with {exit}{}", log())))
+        };
+        excused.into_iter().filter_map(describe).collect()
+    }
+
+    /// Starts each of those once. It may have ended only after its fault was healed, as a program does that cleans up first.
+    pub(crate) async fn revive_late_exits(&self) {
+        for node in self.down_with_excuse().into_keys() {
+            if self.own_exits.lock().revived.insert(node) {
+                // If this fails, the node does not recover, and the run says so.
+                self.revive(node).await.ok();
+            }
+        }
+    }
+}

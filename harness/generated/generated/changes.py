@@ -167,7 +167,10 @@ def add_a_companion(dice: Dice, project: Project) -> None:
 
 def add_a_scribe(dice: Dice, project: Project) -> None:
     """It exits at a full disk, shortly before the run ends."""
-    command = "sleep 0.3; while echo 1 > state; do sleep 0.2; done; exit 1"
+    delay = dice.pick("scribe-exits-after", "0 2.5")
+    command = (
+        f"sleep 0.3; while echo 1 > state; do sleep 0.2; done; sleep {delay}; exit 1"
+    )
     project.roles["scribe"] = {"command": command}
     project.campaign["time_limit"] = "4s"
     full = {"at": "2s", "for": "1500ms", "fault": "disk-full", "on": "scribe"}

@@ -168,7 +168,7 @@ TWISTS: dict[str, Twist] = {
         {**OWN, **SCHEDULED}, LOSES, prepare=changes.add_a_companion, weight=1
     ),
     "cannot-start-after-a-full-disk": Twist(
-        {**SCHEDULED, **UNRESTARTED, "way": "health"},
+        {**SCHEDULED, **UNRESTARTED, "way": "health own"},
         prepare=changes.add_a_scribe,
         change=changes.refuse_an_empty_state,
         weight=1,

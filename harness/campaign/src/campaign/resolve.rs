@@ -113,7 +113,8 @@ impl Campaign {
     fn plan(&self, registry: &Registry, of: &Combination<'_>, alone: bool) -> Result<RunPlan, Complaint> {
         let (workload, consistency) = consistency(of.workload);
         let target = target(registry, of.target)?;
-        let (faults, warnings) = self.supported_faults(registry, of, &*target)?;
+        let (faults, mut warnings) = self.supported_faults(registry, of, &*target)?;
+        warnings.extend(consistency.iter().flat_map(|asked| weaker_parts(registry, &workload, asked)));
         let made = make("workload", registry.workloads(), &workload)?;
         let consistency = consistency.unwrap_or_else(|| made.consistency(target.promises()));
         let combination = self.name_of(registry, of, &*target, &faults);
@@ -302,6 +303,19 @@ fn consistency(workload: &Choice) -> (Choice, Option<String>) {
     }
     let explicit = explicit.map(|c| c.as_str().map_or_else(|| c.to_string(), str::to_owned));
     (plain, explicit)
+}
+
+/// Warnings for the parts of a `mix` that check less than the model that was asked for.
+fn weaker_parts(registry: &Registry, workload: &Choice, asked: &str) -> Vec<String> {
+    let parts = workload.options["of"].as_array().filter(|_| workload.name == "mix").into_iter().flatten();
+    let warning = |part: &Json| {
+        let name = part.as_str().or_else(|| Some(part.as_object()?.keys().next()?))?;
+        let checked = registry.make_workload(name, &Json::Null).ok()?.consistency(asked);
+        (["causal", "session"].contains(&name) && checked != asked).then(|| {
+            format!("{UNTESTED}`{asked}` for `{name}`, which checks only `{checked}` within a `mix`; use `register` instead")
+        })
+    };
+    parts.filter_map(warning).collect()
 }
 
 /// Builds a target from its description file or from the registry.

@@ -14,6 +14,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("companions_must_start_after_an_excused_exit", after_an_excused_exit),
         Test::new("companions_are_started_after_a_late_exit", after_a_late_exit),
         Test::new("companions_cannot_loop_behind_a_slow_watchdog", behind_a_watchdog),
+        Test::new("companions_that_fail_slowly_are_not_overlooked", with_long_lives),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
     ]
@@ -45,12 +46,24 @@ fn after_a_late_exit() {
     let worker =
         "rm -f /tmp/closed; while echo 1 > state; do sleep 0.2; done; touch /tmp/closed; sleep 3.5; exit 1";
     judge(["", worker], DISK_FULL, 0);
+    judge([&worker.replace("3.5", "3.3"), &worker.replace("3.5", "4.5")], DISK_FULL, 0);
 }
 
 fn behind_a_watchdog() {
     let campaign = "watchdog: 10s\nschedule: [{at: 2s, for: 2s, fault: kill}]";
     judge(["", "mkdir lock || { sleep 0.2; exit 1; }; exec sleep 1000"], campaign, 1);
     judge(["", "mkdir lock || ! mkdir again || { sleep 0.2; exit 1; }; exec sleep 1000"], campaign, 0);
+}
+
+fn with_long_lives() {
+    for (life, code, words) in [(8, 1, "keeps ending"), (25, 0, "the watchdog restarts it")] {
+        let project =
+            Scripted::new(&format!("mkdir lock || {{ sleep {life}; exit 1; }}"), "vary: {nodes: [1]}");
+        let campaign = "targets: [target.yaml]\nwatchdog: 20s\nschedule: [{at: 1s, for: 1s, fault: kill}]";
+        project.write("campaign.yaml", campaign);
+        let said = project.ends_with(code, &RUN.replace("4s", &format!("{}s", life + 3))).stderr;
+        assert!(said.contains(words), "{said}");
+    }
 }
 
 fn jobs() {

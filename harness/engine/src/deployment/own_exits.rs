@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use squall_cluster::{ExitEvent, ProgramState};
+use squall_cluster::{Exit, ExitEvent, ProgramState};
 
 use super::Deployment;
 use crate::failed_start::end_of_log;
@@ -18,8 +18,8 @@ struct Inner {
     stops: BTreeMap<usize, (Instant, Option<Instant>)>,
     /// The programs, by node, whose latest exit was excused, and which no policy restarts.
     excused: BTreeSet<(usize, String)>,
-    /// The nodes that have had their start during the recovery.
-    revived: BTreeSet<usize>,
+    /// Those that have had their start during the recovery.
+    revived: BTreeSet<(usize, String)>,
 }
 
 /// Lasts while the programs of a node are being stopped.
@@ -52,30 +52,39 @@ impl OwnExits {
         let (excused, key) = (&mut self.lock().excused, (node, program.to_owned()));
         _ = if is_excused { excused.insert(key) } else { excused.remove(&key) };
     }
-
-    /// Whether there is such a program. It may have been started again, and fail a moment later.
-    pub fn has_excused(&self) -> bool {
-        !self.lock().excused.is_empty()
-    }
 }
 
 impl Deployment {
-    /// The nodes that must serve, but lack a program since an excused exit, each with what has happened. Their probes may not notice.
-    pub(crate) fn down_with_excuse(&self) -> BTreeMap<usize, String> {
-        let excused = self.own_exits.lock().excused.clone();
-        let describe = |(node, program): (usize, String)| {
-            let ProgramState::Exited(exit) = self.nodes[node].state(&program) else { return None };
-            let is_needed = self.must_serve(node) && self.programs(node).iter().any(|it| it.name == program);
-            let log = || end_of_log(&*self.nodes[node], &program);
-            is_needed.then(|| (node, format!("`{program}` has ended with {exit}{}", log())))
-        };
-        excused.into_iter().filter_map(describe).collect()
+    /// Whether a program may still exit with an excuse, or was started after such an exit and may fail a moment later.
+    pub(crate) fn may_exit_late(&self) -> bool {
+        let is_excused = |node| self.must_serve(node) && self.excuses.now(node);
+        self.target.described().is_some()
+            && (!self.own_exits.lock().excused.is_empty() || (0..self.nodes.len()).any(is_excused))
     }
 
-    /// Starts each of those once. It may have ended only after its fault was healed, as a program does that cleans up first.
+    /// The programs that have been down since an excused exit, on nodes that must serve.
+    fn excused_and_down(&self) -> Vec<(usize, String, Exit)> {
+        let excused = self.own_exits.lock().excused.clone();
+        let down = |(node, program): (usize, String)| {
+            let ProgramState::Exited(exit) = self.nodes[node].state(&program) else { return None };
+            let is_needed = self.must_serve(node) && self.programs(node).iter().any(|it| it.name == program);
+            is_needed.then_some((node, program, exit))
+        };
+        excused.into_iter().filter_map(down).collect()
+    }
+
+    /// Their nodes, each with what has happened. The probes may not notice.
+    pub(crate) fn down_with_excuse(&self) -> BTreeMap<usize, String> {
+        let describe = |(node, program, exit): (usize, String, Exit)| {
+            (node, format!("`{program}` has ended with {exit}{}", end_of_log(&*self.nodes[node], &program)))
+        };
+        self.excused_and_down().into_iter().map(describe).collect()
+    }
+
+    /// Starts each of them once. It may have ended only after its fault was healed, as a program does that cleans up first.
     pub(crate) async fn revive_late_exits(&self) {
-        for node in self.down_with_excuse().into_keys() {
-            if self.own_exits.lock().revived.insert(node) {
+        for (node, program, _) in self.excused_and_down() {
+            if self.own_exits.lock().revived.insert((node, program)) {
                 // If this fails, the node does not recover, and the run says so.
                 self.revive(node).await.ok();
             }

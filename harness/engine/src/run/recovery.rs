@@ -412,8 +412,7 @@ impl ActiveRun<'_> {
             if waiting.is_empty() && must_stay_up {
                 // Without a workload nothing else would notice a program that fails just after its restart.
                 let is_idle = self.spec.workload.variations().is_idle;
-                waiting =
-                    self.crash_loops.watch(deployment, is_idle || deployment.own_exits.has_excused()).await;
+                waiting = self.crash_loops.watch(deployment, is_idle || deployment.may_exit_late()).await;
                 has_relapsed |= !waiting.is_empty();
             }
             if waiting.is_empty() {

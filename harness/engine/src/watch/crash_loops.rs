@@ -11,7 +11,7 @@ use crate::Deployment;
 use crate::described::Restart;
 use crate::failed_start::end_of_log;
 
-/// How long the programs must go without a failure: half as long again as between the last two exits, within these bounds.
+/// How long the programs must go without a failure after their restart: half as long again as between the last two exits, within these bounds.
 const STAY_UP: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(20));
 /// A program that ends this long after its last exit may be recycled, even if it has lived longer before.
 const PLANNED_LIFE_MIN: Duration = Duration::from_secs(5);
@@ -88,7 +88,7 @@ impl CrashLoops {
 
     /// Notes that a program of this node has failed and will be restarted after a delay.
     pub fn failed(&self, node: usize, program: &str, (ending, delay): (Ending, Duration), habits: &Habits) {
-        let period = (ending.previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1).max(delay + STAY_UP.0);
+        let period = delay + (ending.previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
         let (program, exit, may_be_planned) =
             (program.to_owned(), ending.exit, habits.may_be_planned(ending));
         self.failures().insert(node, Failure { at: Instant::now(), period, may_be_planned, program, exit });

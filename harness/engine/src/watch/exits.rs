@@ -163,11 +163,18 @@ impl Watched {
                 } else if serves && failed {
                     crash_loops.failed(index, &event.program, (ending, after), habits);
                 }
-                if serves && by_role.is_some() && (failed || !habits.is_usual(ending)) && !is_told {
+                let restarter = by_role
+                    .map(|_| "its role")
+                    .or((deployment.has_watchdog && is_described).then_some("the watchdog"));
+                if let Some(restarter) =
+                    restarter.filter(|_| serves && (failed || !habits.is_usual(ending)) && !is_told)
+                {
                     let (program, name) = (&event.program, node.name());
                     let why = message.map(|it| format!(" ({it})")).unwrap_or_default();
-                    let text =
-                        format!("`{program}` on {name} ended with {}{why}; its role restarts it", event.exit);
+                    let text = format!(
+                        "`{program}` on {name} ended with {}{why}; {restarter} restarts it",
+                        event.exit
+                    );
                     if (why.is_empty() || warned.len() < WARNINGS_MAX) && warned.insert(text.clone()) {
                         warn(&deployment, text);
                     }

@@ -130,3 +130,16 @@ fn every_drawn_plan_is_accepted_unchanged() {
         }
     }
 }
+
+#[test]
+fn a_part_of_a_mix_that_checks_less_than_was_asked_gets_a_warning() {
+    for (part, model, warns) in [
+        ("causal", "linearizable", true),
+        ("{session: {keys: 2}}", "sequential", true),
+        ("causal", "causal", false),
+        ("append", "linearizable", false),
+    ] {
+        let plan = resolve(&format!("workloads: [{{mix: {{of: [{part}], consistency: {model}}}}}]")).unwrap();
+        assert_eq!(plan.warnings.iter().any(|it| it.contains("within a `mix`")), warns, "{part}: {model}");
+    }
+}

@@ -177,6 +177,19 @@ def add_a_scribe(dice: Dice, project: Project) -> None:
     project.campaign["schedule"] = [full]
 
 
+def restart_a_worker_at_the_end(dice: Dice, project: Project) -> None:
+    command = "sleep 1; mkdir -p lock || exit 1; exec sleep 100000"
+    project.roles["worker"] = {"command": command, "restart": "always"}
+    project.campaign["time_limit"] = "4s"
+    kill = {"at": "3s", "for": "1s", "fault": "kill", "on": "worker"}
+    project.campaign["schedule"] = [kill]
+
+
+def refuse_a_stale_lock(dice: Dice, project: Project) -> None:
+    role = project.roles["worker"]
+    role["command"] = role["command"].replace("mkdir -p", "mkdir")
+
+
 def refuse_an_empty_state(dice: Dice, project: Project) -> None:
     role = project.roles["scribe"]
     check = "test -e state && test ! -s state && exit 1; while"

@@ -173,6 +173,12 @@ TWISTS: dict[str, Twist] = {
         change=changes.refuse_an_empty_state,
         weight=1,
     ),
+    "cannot-start-at-the-end": Twist(
+        {**OWN, **SCHEDULED},
+        prepare=changes.restart_a_worker_at_the_end,
+        change=changes.refuse_a_stale_lock,
+        weight=1,
+    ),
     "ends-before-its-probe": Twist(
         {**SCHEDULED, **UNRESTARTED, "way": "health", "form": "plain", "apps": "0"},
         change=changes.end_unnoticed,

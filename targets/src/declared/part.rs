@@ -287,9 +287,12 @@ impl Part {
     /// Whether this exit leaves a job between two of its runs, which may be too short for any probe to see.
     fn is_resting(&self, node: usize, exit: Exit) -> bool {
         let role = self.role.as_ref().map(|(roles, place)| &roles[*place]);
-        // The ports may belong to another program, which the probes judge.
-        let has_server = self.definition.programs.len() > 1 && !self.definition.ready.is_empty();
-        let has_watchdog = self.deployment.get().and_then(Weak::upgrade).is_some_and(|it| it.has_watchdog);
+        let deployment = self.deployment.get().and_then(Weak::upgrade);
+        // The ports may belong to another program, which the probes judge if there are any.
+        let has_server = self.definition.programs.len() > 1
+            && (!self.definition.ready.is_empty()
+                || deployment.as_ref().is_some_and(|it| it.running(node) > 0));
+        let has_watchdog = deployment.is_some_and(|it| it.has_watchdog);
         let has_attempts = !self.lifecycle(node).is_some_and(Lifecycle::has_given_up);
         role.is_some_and(|role| {
             let returns = has_watchdog || role.keys.restart == Restart::Always && has_attempts;

@@ -15,6 +15,9 @@ pub fn tests() -> Vec<Test> {
         Test::new("companions_are_started_after_a_late_exit", after_a_late_exit),
         Test::new("companions_cannot_loop_behind_a_slow_watchdog", behind_a_watchdog),
         Test::new("companions_that_fail_slowly_are_not_overlooked", with_long_lives),
+        Test::new("companions_get_time_for_a_late_start", with_time_for_a_start),
+        Test::new("companions_must_stay_up_after_their_last_restart", after_a_last_restart),
+        Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
     ]
@@ -64,6 +67,34 @@ fn with_long_lives() {
         let said = project.ends_with(code, &RUN.replace("4s", &format!("{}s", life + 3))).stderr;
         assert!(said.contains(words), "{said}");
     }
+}
+
+#[track_caller]
+fn judge_roles(roles: &str, keys: &str, campaign: &str, code: i32) {
+    let project = Scripted::new("", "");
+    project.write("target.yaml", format!("name: app\nroles: {{{roles}}}\n{keys}"));
+    project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
+    project.ends_with(code, RUN);
+}
+
+fn with_time_for_a_start() {
+    let scribe =
+        |delay| format!("command: 'while echo 1 > state; do sleep 0.2; done; sleep {delay}; exit 1'");
+    let full = |role| format!("{{at: 1s, for: 2s, fault: disk-full, on: {role}}}");
+    let (one, both) = (format!("late: {{{}}}", scribe(4.0)), [full("late"), full("other")].join(", "));
+    let roles = format!("{one}, other: {{restart: on-failure, {}}}", scribe(2.5));
+    judge_roles(&roles, "", &format!("recovery_limit: 5s\nschedule: [{both}]"), 0);
+    judge_roles(&one, "", &format!("recovery_limit: 5s\nwatchdog: 20s\nschedule: [{}]", full("late")), 0);
+}
+
+fn after_a_last_restart() {
+    let roles = "worker: {restart: always, command: 'sleep 1; mkdir lock || exit 1; exec sleep 1000'}";
+    judge_roles(roles, "test: {workload: 'true'}", "schedule: [{at: 2s, for: 1s, fault: kill}]", 1);
+}
+
+fn a_job_beside_a_server() {
+    let programs = "[{name: server, command: 'exec sleep 1000'}, {name: job, command: 'sleep 0.001'}]";
+    judge_roles(&format!("web: {{ports: {{client: 80}}, programs: {programs}}}"), "", "watchdog: 10s", 0);
 }
 
 fn jobs() {

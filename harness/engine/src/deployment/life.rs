@@ -40,6 +40,12 @@ impl Life {
         self.times().restarts
     }
 
+    /// When it was last started again, if ever.
+    pub fn restarted(&self) -> Option<Instant> {
+        let times = self.times();
+        times.begun.filter(|_| times.restarts > 0)
+    }
+
     pub(super) fn note_first_fault(&self) {
         let times = &mut *self.times();
         times.calm_age = times.age(Instant::now());

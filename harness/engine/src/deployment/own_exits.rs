@@ -82,12 +82,15 @@ impl Deployment {
     }
 
     /// Starts each of them once. It may have ended only after its fault was healed, as a program does that cleans up first.
-    pub(crate) async fn revive_late_exits(&self) {
+    /// Returns whether there was any.
+    pub(crate) async fn revive_late_exits(&self) -> bool {
+        let mut has_started = false;
         for (node, program, _) in self.excused_and_down() {
             if self.own_exits.lock().revived.insert((node, program)) {
                 // If this fails, the node does not recover, and the run says so.
-                self.revive(node).await.ok();
+                has_started |= self.revive(node).await.unwrap_or(false);
             }
         }
+        has_started
     }
 }

@@ -437,6 +437,10 @@ impl ActiveRun<'_> {
                 // The cluster is not required to recover on a full disk.
                 return None;
             }
+            if deployment.revive_late_exits().await {
+                (begun, is_late) = (Instant::now(), false);
+                continue;
+            }
             if is_patient && was_cut_off {
                 continue;
             }
@@ -451,7 +455,6 @@ impl ActiveRun<'_> {
                 described::role_of(&*self.spec.target, node)
                     .is_some_and(|role| role.keys.restart != Restart::Never)
             };
-            deployment.revive_late_exits().await;
             let lost = waiting.iter().filter(|node| ready::ended(deployment, **node) && !restarts(**node));
             let lost: Vec<String> = lost.map(|node| deployment.name(*node)).collect();
             if tired && !lost.is_empty() && self.spec.watchdog.is_none() {
@@ -463,8 +466,9 @@ impl ActiveRun<'_> {
                 self.tell(decided(false, seconds).note(None, text));
                 return None;
             }
-            is_late =
-                begun.elapsed() > self.spec.recovery_limit + lifecycle::start_period(deployment, &waiting);
+            let allowance =
+                lifecycle::start_period(deployment, &waiting) + self.spec.watchdog.unwrap_or_default();
+            is_late = begun.elapsed() > self.spec.recovery_limit + allowance;
             // A restart cannot be expected to be quicker than the first start.
             if is_late && (was_patient || !was_cut_off) && begun.elapsed() > self.first_start.mul_f64(1.25) {
                 let timeouts = ask..self.spec.recovery_limit;

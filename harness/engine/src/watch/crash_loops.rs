@@ -107,19 +107,20 @@ impl CrashLoops {
         Some(format!("`{program}` keeps ending with {exit}, and is restarted each time{log}"))
     }
 
-    /// Watches a cluster whose probes have just passed, if a program has failed before or `always`. Returns the nodes on
-    /// which one fails meanwhile.
+    /// Watches a cluster whose probes have just passed, if a program has failed before, has only just been restarted, or
+    /// `always`. Returns the nodes on which one fails meanwhile.
     pub async fn watch(&self, deployment: &Deployment, always: bool) -> Vec<usize> {
         let begun = Instant::now();
         let calm_from = self.failures().values().map(|failure| failure.at + failure.period).max();
-        let Some(end) = calm_from.or(always.then_some(begun)) else { return Vec::new() };
+        let calm_from = calm_from.or(always.then_some(begun)).map(|end| end.max(begun + STAY_UP.0));
+        // The workload uses every program of a built-in target.
+        let restarts = deployment.lives.iter().filter(|_| deployment.target.described().is_some());
+        let settled = restarts.filter_map(|life| life.restarted()).max().map(|at| at + STAY_UP.0);
+        let Some(end) = calm_from.max(settled) else { return Vec::new() };
         // A node may refuse to run with corrupted data, or after its removal.
         let counts = |node: &usize| deployment.must_serve(*node);
         let mut failing = Vec::new();
-        while failing.is_empty()
-            && Instant::now() < end.max(begun + STAY_UP.0)
-            && !deployment.stop.is_stopped()
-        {
+        while failing.is_empty() && Instant::now() < end && !deployment.stop.is_stopped() {
             tokio::time::sleep(LOOK_EVERY).await;
             failing.extend(
                 self.failures().iter().filter(|(_, it)| it.at >= begun).map(|(node, _)| *node).filter(counts),

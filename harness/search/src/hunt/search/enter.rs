@@ -36,7 +36,8 @@ impl Search<'_> {
         self.update_clocks();
         let mut line = line(&attempt, (self.record.report.seconds, self.record.report.cpu_seconds));
         if let Some(kept) = &attempt.kept {
-            if kept.same == Some(false) {
+            // A run without a hash was ended from outside, as by a disk that was briefly too full.
+            if kept.same == Some(false) && attempt.run.hash.is_some() {
                 self.observer.hunt_paused();
                 self.observer.seed_diverged(line.seed);
             }

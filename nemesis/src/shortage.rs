@@ -84,12 +84,9 @@ fn programs(deployment: &Deployment, node: usize) -> Vec<u32> {
 async fn release(on: &Injection, node: usize) -> Result<(), Error> {
     let deployment = &on.deployment;
     deployment.excuses.end(on.id, node);
-    if deployment.is_free(node) && deployment.running(node) < deployment.programs(node).len() {
-        if !deployment.give_up_on(node) {
-            deployment.take_down(on.id, node).await?;
-        }
-    } else if deployment.is_free(node) {
-        deployment.excuses.promise_restart(node);
+    let has_exited = deployment.is_free(node) && deployment.running(node) < deployment.programs(node).len();
+    if has_exited && !deployment.give_up_on(node) {
+        deployment.take_down(on.id, node).await?;
     }
     if deployment.let_up(on.id, node).await? {
         deployment.excuses.end_grace(node);

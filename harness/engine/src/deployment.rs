@@ -4,8 +4,10 @@
 //! Each registers a request under its own id, and the combination of all requests is applied. A node restarts when
 //! the last fault that holds it down releases it.
 
+mod children;
 pub(crate) mod excuses;
 mod fail_stop;
+pub(crate) mod fate;
 pub(crate) mod layers;
 pub(crate) mod leader;
 mod life;
@@ -83,10 +85,11 @@ pub struct Deployment {
     /// Keeps injections apart that would undo each other.
     #[doc(hidden)]
     pub turns: turns::Turns,
-    /// Whether the campaign restarts programs that end by themselves.
+    /// After how long the campaign restarts programs that end by themselves, if it does.
     #[doc(hidden)]
-    pub has_watchdog: bool,
+    pub watchdog: Option<Duration>,
     pub(crate) own_exits: own_exits::OwnExits,
+    children: children::Children,
     proxy: proxy::Proxy,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
@@ -162,7 +165,8 @@ impl Deployment {
         Deployment {
             holds: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             wants: nodes.iter().map(|_| AsyncMutex::default()).collect(),
-            has_watchdog: false,
+            watchdog: None,
+            children: Default::default(),
             own_exits: own_exits::OwnExits::default(),
             revivals: nodes.iter().map(|_| AtomicU64::default()).collect(),
             kills: nodes.iter().map(|_| AtomicU64::default()).collect(),
@@ -685,6 +689,7 @@ impl Deployment {
     pub fn announce_harm(&self) {
         self.traffic_before_harm.get_or_init(|| {
             self.lives.iter().for_each(life::Life::note_first_fault);
+            self.note_lasting_children();
             crate::watch::traffic::count(self).unwrap_or_default()
         });
     }

@@ -335,7 +335,7 @@ impl<'a> ActiveRun<'a> {
             stop,
         );
         let mut deployment = deployment.with_client_host(cluster.client_host.clone());
-        (deployment.job_hosts, deployment.has_watchdog) = (job_hosts, spec.watchdog.is_some());
+        (deployment.job_hosts, deployment.watchdog) = (job_hosts, spec.watchdog);
         let deployment = Arc::new(deployment.with_ready_limit(spec.ready_limit));
         progress.set(|w| {
             w.recorder = Some(recorder);
@@ -391,7 +391,7 @@ impl<'a> ActiveRun<'a> {
         }
         self.sdk.finish(&self.spec.dir);
         if let Err(e) = &lived {
-            let broke = Warned { of_target: Some(matches!(e, Error::Target(_))), limit_seconds: None };
+            let broke = Warned { of_target: Some(matches!(e, Error::Target(_))), ..Warned::default() };
             self.tell(broke.note(None, Warning::Broke(&e.to_string()).to_string()));
             // An attached cluster outlives the run, so its faults must be removed.
             if self.found
@@ -472,7 +472,6 @@ impl<'a> ActiveRun<'a> {
             survived: self.survived.clone(),
             room: self.room.clone(),
             crash_loops: self.crash_loops.clone(),
-            watchdog: self.spec.watchdog,
         };
         watched.watch(&mut self.background);
         self.background.spawn(self.room.clone().watch(self.deployment.stop.clone()));
@@ -498,6 +497,7 @@ impl<'a> ActiveRun<'a> {
             (0..self.deployment.nodes.len()).filter(is_member),
         )?;
         self.survived.note_served();
+        self.deployment.note_first_children();
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
             self.take_sequel()?;
@@ -543,6 +543,9 @@ impl<'a> ActiveRun<'a> {
             );
         }
         traffic::note_refusals(&self.deployment);
+        if recovery != Recovery::Failed {
+            self.deployment.warn_of_lost_children().await;
+        }
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;
         // The final reads may also have hit a fatal error.

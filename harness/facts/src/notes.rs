@@ -286,6 +286,8 @@ notes! {
         of_target: Option<bool>,
         /// If an `eventually` was slow: the time that it had.
         limit_seconds: Option<u64>,
+        /// Whether it quotes errors that programs have logged and got over, as sound ones do too.
+        is_of_log: Option<bool>,
     }
 }
 

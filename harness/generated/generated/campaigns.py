@@ -223,7 +223,7 @@ def add_settings(dice: Dice, campaign: Map) -> None:
             "store_limit": "1GiB",
         },
         "mixing": {"swarm": True, "lanes": 1},
-        "watchdog": {"watchdog": "500ms"},
+        "watchdog": {"watchdog": dice.pick("watchdog-delay", "500ms*3 10s")},
         "stop": {"stop_on_anomaly": True},
         "repeat": {"repeat": 2, "parallel": 2},
     }

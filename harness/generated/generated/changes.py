@@ -190,6 +190,23 @@ def refuse_a_stale_lock(dice: Dice, project: Project) -> None:
     role["command"] = role["command"].replace("mkdir -p", "mkdir")
 
 
+def add_a_locking_worker(dice: Dice, project: Project) -> None:
+    """It takes a lock: at once, slowly, after a failed first start, or as the child of a server."""
+    starts = {
+        "plain": "true",
+        "slow": "sleep 2.5",
+        "retried": "mkdir tried && sleep 0.05 && exit 1",
+        "child": "true",
+    }
+    start = dice.pick("worker-start", starts)
+    command = f"{starts[start]}; mkdir -p lock || exit 0; exec sleep 100000"
+    if start == "child":
+        command = f"({command}) & exec sleep 100000"
+    project.roles["worker"] = {"command": command, "restart": "always"}
+    kill = {"at": "3s", "for": "1s", "fault": "kill", "on": "worker"}
+    project.campaign["schedule"] = [kill]
+
+
 def refuse_an_empty_state(dice: Dice, project: Project) -> None:
     role = project.roles["scribe"]
     check = "test -e state && test ! -s state && exit 1; while"

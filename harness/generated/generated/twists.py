@@ -179,6 +179,13 @@ TWISTS: dict[str, Twist] = {
         change=changes.refuse_a_stale_lock,
         weight=1,
     ),
+    "gives-up-quietly": Twist(
+        {**OWN, **SCHEDULED},
+        prepare=changes.add_a_locking_worker,
+        change=changes.refuse_a_stale_lock,
+        named="not tested: whether .*`worker` on worker stays? up",
+        weight=1,
+    ),
     "ends-before-its-probe": Twist(
         {**SCHEDULED, **UNRESTARTED, "way": "health", "form": "plain", "apps": "0"},
         change=changes.end_unnoticed,

@@ -292,7 +292,7 @@ impl Part {
         let has_server = self.definition.programs.len() > 1
             && (!self.definition.ready.is_empty()
                 || deployment.as_ref().is_some_and(|it| it.running(node) > 0));
-        let has_watchdog = deployment.is_some_and(|it| it.has_watchdog);
+        let has_watchdog = deployment.is_some_and(|it| it.watchdog.is_some());
         let has_attempts = !self.lifecycle(node).is_some_and(Lifecycle::has_given_up);
         role.is_some_and(|role| {
             let returns = has_watchdog || role.keys.restart == Restart::Always && has_attempts;

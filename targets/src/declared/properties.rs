@@ -145,7 +145,7 @@ impl Properties {
             let text = format!(
                 "`{name}` became true only {took} s after recovery; `recovery_limit` allows {limit} s"
             );
-            self.tell(Warned { limit_seconds: Some(limit), of_target: None }.note(None, text));
+            self.tell(Warned { limit_seconds: Some(limit), ..Warned::default() }.note(None, text));
         }
     }
 

@@ -388,7 +388,9 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
                     .problems
                     .push(format!("the cluster never healed, although no fault was injected: {}", note.text));
             }
-            Fact::Warned(_) if Warning::read(&note.text).untested().is_some() => {
+            Fact::Warned(Warned { is_of_log, .. })
+                if is_of_log == Some(true) || Warning::read(&note.text).untested().is_some() =>
+            {
                 document.warnings.push(note.text.clone())
             }
             // A slow `eventually` has still become true.

@@ -13,10 +13,13 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("companions_must_start_after_an_excused_exit", after_an_excused_exit),
         Test::new("companions_are_started_after_a_late_exit", after_a_late_exit),
+        Test::new("companions_get_a_late_start_after_each_fault", after_each_fault),
         Test::new("companions_cannot_loop_behind_a_slow_watchdog", behind_a_watchdog),
         Test::new("companions_that_fail_slowly_are_not_overlooked", with_long_lives),
         Test::new("companions_get_time_for_a_late_start", with_time_for_a_start),
         Test::new("companions_must_stay_up_after_their_last_restart", after_a_last_restart),
+        Test::new("companions_that_give_up_with_exit_code_0_are_named", giving_up),
+        Test::new("companions_in_the_background_are_missed", in_the_background),
         Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
@@ -52,6 +55,16 @@ fn after_a_late_exit() {
     judge([&worker.replace("3.5", "3.3"), &worker.replace("3.5", "4.5")], DISK_FULL, 0);
 }
 
+fn after_each_fault() {
+    let script = "echo start; while echo 1 > state; do sleep 0.2; done; sleep 2.5; exit 1";
+    let project = Scripted::new(script, "vary: {nodes: [1]}");
+    let schedule = "[{at: 1s, for: 1s, fault: disk-full}, {at: 7s, for: 1s, fault: disk-full}]";
+    project.write("campaign.yaml", format!("targets: [target.yaml]\nschedule: {schedule}"));
+    project.ends_with(0, &RUN.replace("4s", "14s"));
+    let log = std::fs::read_to_string(format!("{}/nodes/n1/app.log", project.latest())).expect("a log");
+    assert_eq!(log.lines().filter(|line| *line == "start").count(), 3, "{log}");
+}
+
 fn behind_a_watchdog() {
     let campaign = "watchdog: 10s\nschedule: [{at: 2s, for: 2s, fault: kill}]";
     judge(["", "mkdir lock || { sleep 0.2; exit 1; }; exec sleep 1000"], campaign, 1);
@@ -70,11 +83,34 @@ fn with_long_lives() {
 }
 
 #[track_caller]
-fn judge_roles(roles: &str, keys: &str, campaign: &str, code: i32) {
+fn judge_roles(roles: &str, keys: &str, campaign: &str, code: i32) -> String {
     let project = Scripted::new("", "");
     project.write("target.yaml", format!("name: app\nroles: {{{roles}}}\n{keys}"));
     project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
-    project.ends_with(code, RUN);
+    project.ends_with(code, RUN).stderr
+}
+
+fn giving_up() {
+    let (worker, kill) =
+        ("mkdir lock || exit 0; exec sleep 1000", "schedule: [{at: 3s, for: 500ms, fault: kill}]");
+    let roles = |start| format!("worker: {{restart: always, command: '{start}; {worker}'}}");
+    let said = judge_roles(&roles("mkdir tried && sleep 0.05 && exit 1"), "", kill, 2);
+    assert!(said.contains("keeps ending with exit code 0"), "{said}");
+    let said = judge_roles(&roles("sleep 2.5"), "", kill, 0);
+    assert!(said.contains("not tested: whether `worker` on worker stays up"), "{said}");
+}
+
+fn in_the_background() {
+    for (provider, lock, is_lost) in
+        [("simulated", "", true), ("simulated", "-p", false), ("local", "", true)]
+    {
+        let project =
+            Scripted::new(&format!("(mkdir {lock} lock && exec sleep 1000) &"), "vary: {nodes: [1]}");
+        project
+            .write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 1s, for: 500ms, fault: kill}]");
+        let said = project.ends_with(0, &RUN.replace("simulated", provider).replace("4s", "2s")).stderr;
+        assert_eq!(said.contains("whether the child processes of `app` on n1 stay up"), is_lost, "{said}");
+    }
 }
 
 fn with_time_for_a_start() {

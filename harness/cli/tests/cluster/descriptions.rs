@@ -142,3 +142,11 @@ pub fn the_doctor_finds_a_cluster_that_only_reads() {
     assert_eq!(done.code, Some(1));
     assert!(done.stderr.contains("waiting for n1"), "{}", done.stderr);
 }
+
+pub fn logged_errors_only_warn() {
+    let trace =
+        "printf 'org.db.ProtocolException: no handshake\\n\\tat org.db.Server.accept(Server.java:1)\\n'";
+    let project = crate::scripted::Scripted::new(trace, "vary: {nodes: [1]}");
+    let done = project.ends_with(0, "doctor target.yaml --provider simulated");
+    assert!(done.json["warnings"].to_string().contains("no handshake"), "{}", done.json);
+}

@@ -234,6 +234,7 @@ fn real_time() -> Vec<Test> {
             .needs(etcd),
         clusters("a_node_that_never_becomes_ready_is_one_clear_error", bad::never_ready),
         clusters("nothing_in_the_store_is_overwritten", bad::store_is_not_overwritten),
+        Test::new("the_doctor_only_warns_of_logged_errors", descriptions::logged_errors_only_warn),
         clusters("tokens_and_files_reach_other_nodes", descriptions::tokens_and_files_reach_other_nodes)
             .needs(python),
         clusters(

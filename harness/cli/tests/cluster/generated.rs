@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 138] = [
+const NIGHTLY: [(&str, &str, &str); 140] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -68,6 +68,8 @@ const NIGHTLY: [(&str, &str, &str); 138] = [
     ("start_after_a_full_disk", "1-2", "twist=cannot-start-after-a-full-disk"),
     ("exit_after_the_probes", "1-3", "twist=cannot-start-after-a-full-disk way=own scribe-exits-after=2.5"),
     ("loop_after_the_last_restart", "1-3", "twist=cannot-start-at-the-end"),
+    ("worker_after_a_failed_start", "1-2", "twist=gives-up-quietly worker-start=retried"),
+    ("worker_in_the_background", "1-2", "twist=gives-up-quietly worker-start=child"),
     ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),
     ("job_beside_a_server", "1-2", "twist=job-looks-like-a-crash-loop members=none"),
     ("emptied_check", "2", "twist=check-is-emptied trial=replay members=none apps=0"),

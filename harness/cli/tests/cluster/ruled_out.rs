@@ -26,6 +26,7 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("ruled_out_restarts_in_each_spelling", each_spelling),
         Test::new("ruled_out_restarts_after_a_lack_of_descriptors", descriptors).needs(python),
+        Test::new("ruled_out_crashes_include_an_exit_that_a_fault_provokes", a_provoked_exit),
         Test::new("ruled_out_restarts_hide_no_crash_loop", no_crash_loop_is_hidden),
         Test::new("ruled_out_crashes_end_a_run_whose_stop_hangs", a_stop_that_hangs),
         Test::new("ruled_out_restarts_leave_a_final_check_undecided", a_final_check),
@@ -58,6 +59,15 @@ fn each_spelling() {
 fn descriptors() {
     let script = format!("mkdir instance || {{ echo FATAL a second start; exit 1; }}; exec {OPENER}");
     judge(&script, "vary: {leave_out: [kill]}", DESCRIPTORS, 2, "which the description rules out");
+}
+
+fn a_provoked_exit() {
+    let keys = "vary: {leave_out: [crashes]}";
+    judge(WRITER, keys, DISK_ERROR, 2, "and the description rules out crashes");
+    judge(WRITER, keys, &format!("watchdog: 500ms\n{DISK_ERROR}"), 1, "keeps ending");
+    let orderly =
+        WRITER.replace("done; exit 1", "done; exit 0").replace("|| exit 1", "|| { sleep 4; exit 1; }");
+    judge(&orderly, keys, DISK_ERROR, 1, "ended with exit code 1");
 }
 
 fn no_crash_loop_is_hidden() {

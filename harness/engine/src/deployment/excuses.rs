@@ -4,6 +4,7 @@
 //! Also the book of whose disk is harmed, so that a run can stay within what a correct system must survive.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -18,22 +19,27 @@ pub struct Excuses(Mutex<Inner>);
 #[derive(Debug, Default)]
 struct Inner {
     now: BTreeMap<usize, BTreeSet<u32>>,
-    /// The times of each node's faults, with their grace. The last one has no end while a fault is on.
-    periods: BTreeMap<usize, Vec<(Instant, Option<Instant>)>>,
+    periods: BTreeMap<usize, Vec<Period>>,
     /// When each node's data was first spoilt.
     spoilt: BTreeMap<usize, Instant>,
     /// The faults of each node's disk or memory, apart from those that are known to have had no effect.
     data_faults: BTreeMap<usize, BTreeSet<u32>>,
     /// The last reason that each node had apart from those.
     other_reasons: BTreeMap<usize, &'static str>,
-    /// The nodes whose next excused exit is followed by a start.
-    restarts: BTreeSet<usize>,
     /// When each node was first excused.
     since: BTreeMap<usize, Instant>,
     /// Whether the nodes that may have stopped serving were restarted after the faults.
     were_restarted: bool,
     /// The nodes that lack a restart which their system rules out. They count as spoilt too.
     abandoned: BTreeSet<usize>,
+}
+
+/// A time in which a node had one fault or several.
+#[derive(Debug)]
+struct Period {
+    begin: Instant,
+    /// It begins when the last of them ends.
+    grace: Option<Range<Instant>>,
 }
 
 impl Excuses {
@@ -50,7 +56,8 @@ impl Excuses {
     fn excuse(&self, id: u32, node: usize) {
         self.with(|inner| {
             let ids = inner.now.entry(node).or_default();
-            inner.periods.entry(node).or_default().extend(ids.is_empty().then(|| (Instant::now(), None)));
+            let period = ids.is_empty().then(|| Period { begin: Instant::now(), grace: None });
+            inner.periods.entry(node).or_default().extend(period);
             ids.insert(id);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
@@ -99,9 +106,10 @@ impl Excuses {
     pub fn end(&self, id: u32, node: usize) {
         self.with(|inner| {
             if inner.now.get_mut(&node).is_some_and(|ids| ids.remove(&id) && ids.is_empty())
-                && let Some((_, end)) = inner.periods.get_mut(&node).and_then(|all| all.last_mut())
+                && let Some(period) = inner.periods.get_mut(&node).and_then(|all| all.last_mut())
             {
-                *end = Some(Instant::now() + GRACE);
+                let now = Instant::now();
+                period.grace = Some(now..now + GRACE);
             }
         });
     }
@@ -110,20 +118,16 @@ impl Excuses {
     #[doc(hidden)]
     pub fn end_grace(&self, node: usize) {
         self.with(|inner| {
-            if let Some((_, Some(end))) = inner.periods.get_mut(&node).and_then(|all| all.last_mut()) {
-                *end = Instant::now().min(*end);
+            if let Some(grace) = inner.periods.get_mut(&node).and_then(|all| all.last_mut()?.grace.as_mut()) {
+                grace.end = Instant::now().min(grace.end);
             }
         });
     }
 
-    /// The node is started once more if it exits while it is still excused, as a program does that cleans up first.
-    #[doc(hidden)]
-    pub fn promise_restart(&self, node: usize) {
-        self.with(|inner| inner.restarts.insert(node));
-    }
-
-    pub(crate) fn take_restart(&self, node: usize) -> bool {
-        self.with(|inner| inner.restarts.remove(&node)) && self.now(node)
+    /// When the node's last fault ended, if its grace lasts.
+    pub(super) fn grace_since(&self, node: usize) -> Option<Instant> {
+        let grace = self.with(|inner| inner.periods.get(&node)?.last()?.grace.clone())?;
+        (Instant::now() < grace.end).then_some(grace.start)
     }
 
     pub(super) fn note_restart(&self) {
@@ -159,8 +163,7 @@ impl Excuses {
 
     /// Whether a node was allowed to give up at that time.
     pub(crate) fn at(&self, node: usize, time: Instant) -> bool {
-        let covers =
-            |(begin, end): &(Instant, Option<Instant>)| *begin <= time && end.is_none_or(|end| time < end);
+        let covers = |it: &Period| it.begin <= time && it.grace.as_ref().is_none_or(|grace| time < grace.end);
         self.was_spoilt(node, time)
             || self.with(|inner| inner.periods.get(&node).into_iter().flatten().any(covers))
     }
@@ -192,7 +195,7 @@ impl Excuses {
 
     /// Like [`Excuses::within_minority`], within a group of nodes such as a role.
     #[doc(hidden)]
-    pub fn within_minority_of(&self, wanted: &[usize], group: std::ops::Range<usize>) -> Vec<usize> {
+    pub fn within_minority_of(&self, wanted: &[usize], group: Range<usize>) -> Vec<usize> {
         let mut harmed = self.harmed();
         harmed.retain(|node| group.contains(node));
         let most = group.len().saturating_sub(1) / 2;

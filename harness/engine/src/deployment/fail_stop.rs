@@ -66,12 +66,16 @@ impl Deployment {
     /// Decides about a node that may have stopped with reason. If the system rules out its restart, it is treated as damaged for good.
     #[doc(hidden)]
     pub fn give_up_on(&self, node: usize) -> bool {
-        let is_excused = self.excuses.is_for_data(node) || self.excuses.is_for_sockets(node);
-        let gives_up = is_excused && lifecycle::rules_out_restarts(self, node);
+        let gives_up = self.may_fail(node) && lifecycle::rules_out_restarts(self, node);
         if gives_up {
             self.abandon(node, "the description rules out its restart");
         }
         gives_up
+    }
+
+    /// Whether a fault has given the node an error that a correct program may not get over.
+    pub(super) fn may_fail(&self, node: usize) -> bool {
+        self.excuses.is_for_data(node) || self.excuses.is_for_sockets(node)
     }
 
     /// Whether any node has been given up on.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use nix::libc::{SIGKILL, SIGTERM};
 use squall_cluster::processes::Processes;
-use squall_cluster::{Exit, ProgramState};
+use squall_cluster::{Exit, ExitEvent, ProgramState};
 use squall_facts::notes::{RuledOutCrash, plain};
 
 use crate::described::{Restart, role_of};
@@ -139,9 +139,30 @@ pub(super) async fn stop(
     } else {
         return Ok(exit);
     };
-    deployment.recorder.tell(RuledOutCrash { program }.note(Some(name), &text));
-    deployment.recorder.tell(plain("warning", None, text));
+    note_ruled_out_crash(deployment, node, program, text);
     Ok(exit)
+}
+
+/// Notes a program that a fault has made fail, and that squall will start again unasked. If the system needs clean shutdowns, it
+/// promises no more after that than after SIGKILL.
+pub(crate) fn note_provoked_exit(deployment: &Deployment, node: usize, event: &ExitEvent) {
+    let is_provoked =
+        event.exit != Exit::Code(0) && deployment.excuses.now(node) && deployment.may_fail(node);
+    if is_provoked && rules_out_crashes(deployment) && !rules_out_restarts(deployment, node) {
+        let (program, name, reason) =
+            (&event.program, deployment.name(node), deployment.excuses.reason(node));
+        let text = format!(
+            "`{program}` on {name} ended with {}{reason}, and the description rules out crashes; leave out that fault too, or set \
+             `restart` or `watchdog` if the system must survive such an exit",
+            event.exit
+        );
+        note_ruled_out_crash(deployment, node, program, text);
+    }
+}
+
+fn note_ruled_out_crash(deployment: &Deployment, node: usize, program: &str, text: String) {
+    deployment.recorder.tell(RuledOutCrash { program }.note(Some(&deployment.name(node)), &text));
+    deployment.recorder.tell(plain("warning", None, text));
 }
 
 /// The processes that a program has started.

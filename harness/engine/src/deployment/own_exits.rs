@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use squall_cluster::{Exit, ExitEvent, ProgramState};
+use squall_cluster::{ExitEvent, ProgramState};
 
 use super::Deployment;
 use crate::failed_start::end_of_log;
+use crate::membership::Standing;
 
 #[derive(Debug, Default)]
 pub(crate) struct OwnExits(Mutex<Inner>);
@@ -18,8 +19,9 @@ struct Inner {
     stops: BTreeMap<usize, (Instant, Option<Instant>)>,
     /// The programs, by node, whose latest exit was excused, and which no policy restarts.
     excused: BTreeSet<(usize, String)>,
-    /// Those that have had their start during the recovery.
-    revived: BTreeSet<(usize, String)>,
+    /// The late starts so far: the node, the program, and the end of the fault.
+    late_starts: BTreeSet<(usize, String, Instant)>,
+    last_late_start: Option<Instant>,
 }
 
 /// Lasts while the programs of a node are being stopped.
@@ -62,35 +64,36 @@ impl Deployment {
             && (!self.own_exits.lock().excused.is_empty() || (0..self.nodes.len()).any(is_excused))
     }
 
-    /// The programs that have been down since an excused exit, on nodes that must serve.
-    fn excused_and_down(&self) -> Vec<(usize, String, Exit)> {
+    /// The nodes that must serve and have a program that is down since an excused exit, each with what has happened. The probes may
+    /// not notice.
+    pub(crate) fn down_with_excuse(&self) -> BTreeMap<usize, String> {
         let excused = self.own_exits.lock().excused.clone();
         let down = |(node, program): (usize, String)| {
             let ProgramState::Exited(exit) = self.nodes[node].state(&program) else { return None };
             let is_needed = self.must_serve(node) && self.programs(node).iter().any(|it| it.name == program);
-            is_needed.then_some((node, program, exit))
+            let log = is_needed.then(|| end_of_log(&*self.nodes[node], &program))?;
+            Some((node, format!("`{program}` has ended with {exit}{log}")))
         };
         excused.into_iter().filter_map(down).collect()
     }
 
-    /// Their nodes, each with what has happened. The probes may not notice.
-    pub(crate) fn down_with_excuse(&self) -> BTreeMap<usize, String> {
-        let describe = |(node, program, exit): (usize, String, Exit)| {
-            (node, format!("`{program}` has ended with {exit}{}", end_of_log(&*self.nodes[node], &program)))
+    /// Decides whether a program that has ended by itself gets a late start. The end of a fault starts only those that are down by
+    /// then, so one that cleans up first gets a start of its own, once for each fault.
+    pub(crate) fn grant_late_start(&self, node: usize, event: &ExitEvent) -> bool {
+        let Some(since) = self.excuses.grace_since(node).filter(|since| *since <= event.at) else {
+            return false;
         };
-        self.excused_and_down().into_iter().map(describe).collect()
+        let is_wanted = self.roll.standing(node) != Standing::Leaving && !self.is_stranger(node);
+        if !is_wanted || self.give_up_on(node) {
+            return false;
+        }
+        let mut exits = self.own_exits.lock();
+        let is_first = exits.late_starts.insert((node, event.program.clone(), since));
+        exits.last_late_start = is_first.then(Instant::now).or(exits.last_late_start);
+        is_first
     }
 
-    /// Starts each of them once. It may have ended only after its fault was healed, as a program does that cleans up first.
-    /// Returns whether there was any.
-    pub(crate) async fn revive_late_exits(&self) -> bool {
-        let mut has_started = false;
-        for (node, program, _) in self.excused_and_down() {
-            if self.own_exits.lock().revived.insert((node, program)) {
-                // If this fails, the node does not recover, and the run says so.
-                has_started |= self.revive(node).await.unwrap_or(false);
-            }
-        }
-        has_started
+    pub(crate) fn last_late_start(&self) -> Option<Instant> {
+        self.own_exits.lock().last_late_start
     }
 }

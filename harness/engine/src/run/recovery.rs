@@ -437,10 +437,7 @@ impl ActiveRun<'_> {
                 // The cluster is not required to recover on a full disk.
                 return None;
             }
-            if deployment.revive_late_exits().await {
-                (begun, is_late) = (Instant::now(), false);
-                continue;
-            }
+            begun = deployment.last_late_start().map_or(begun, |at| at.max(begun));
             if is_patient && was_cut_off {
                 continue;
             }

@@ -52,9 +52,11 @@ impl Habits {
         Habits { has_ports, shares_node, ..Habits::default() }
     }
 
-    /// Learns from an exit before the first fault.
-    pub fn learn(&mut self, Ending { previous, .. }: Ending) {
-        self.calm_life = Some(self.calm_life.map_or(previous, |life| life.min(previous)));
+    /// Learns from an exit before the first fault. One with an error says nothing about the design.
+    pub fn learn(&mut self, Ending { exit, previous, .. }: Ending) {
+        if exit == Exit::Code(0) {
+            self.calm_life = Some(self.calm_life.map_or(previous, |life| life.min(previous)));
+        }
     }
 
     /// Whether a program without ports has also ended about as soon before the first fault, so that the exit needs no warning.

@@ -1,4 +1,4 @@
-//! Ends of nodes' programs: each is noted, with whether anybody need mind it, and a watchdog starts them again.
+//! Watches the ends of nodes' programs, records each, and carries out its [`Fate`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,10 +12,10 @@ use tokio::task::JoinSet;
 
 use crate::Stop;
 use crate::deployment::Deployment;
-use crate::deployment::lifecycle::{self, AfterExit};
-use crate::described::UNTESTED;
+use crate::deployment::fate::{Fate, Restarter};
+use crate::deployment::lifecycle::AfterExit;
+use crate::described::{UNTESTED, is_twin};
 use crate::failed_start::last_lines;
-use crate::membership::Standing;
 use crate::watch::crash_loops::{CrashLoops, Ending, Habits};
 use crate::watch::last_words::LastWords;
 use crate::watch::notes::note_exit;
@@ -27,7 +27,7 @@ use crate::watch::twins::Twins;
 /// A node's crashes get no more warnings than this, because the message of a panic may differ each time.
 const WARNINGS_MAX: usize = 10;
 
-/// What decides whether an end is excused.
+/// What the watchers of all nodes share.
 #[derive(Clone, Debug)]
 pub(crate) struct Watched {
     pub deployment: Arc<Deployment>,
@@ -37,8 +37,6 @@ pub(crate) struct Watched {
     pub crash_loops: CrashLoops,
     pub twins: Twins,
     pub survived: Survived,
-    /// After how long what ended by itself is started again; never if not said.
-    pub watchdog: Option<Duration>,
 }
 
 impl Watched {
@@ -55,139 +53,185 @@ impl Watched {
     }
 
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
-        let Watched { deployment, served, room, crash_loops, twins, survived, watchdog } = self;
-        let node = &deployment.nodes[index];
-        let (mut restarts, mut pending, mut warned) = (JoinSet::new(), BTreeMap::new(), BTreeSet::new());
-        let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
-        let (begun, mut pasts, mut output) = (Instant::now(), BTreeMap::new(), LastWords::default());
-        while let Ok(mut event) = exits.recv().await {
-            event.expected |= deployment.own_exits.is_part_of_stop(index, &event);
-            deployment.lives[index].end(event.at);
-            let shares_node = deployment.programs(index).len() > 1;
-            let first_past = || (Habits::of(has_ports, shares_node), begun, begun.elapsed());
-            let (habits, last_exit, first_life) =
-                pasts.entry(event.program.clone()).or_insert_with(first_past);
-            let previous = std::mem::replace(last_exit, Instant::now()).elapsed();
-            // The restarts of a job hide for how long the other programs of its node have lived.
-            let is_beside_job = deployment.lives[index].jobs().iter().any(|job| *job != event.program);
-            let is_cut_short = match is_beside_job {
-                true => 2 * previous < *first_life,
-                false => deployment.lives[index].is_cut_short(event.at),
-            };
-            let after_exit = if event.expected {
-                lifecycle::count_anew(&deployment, index);
-                AfterExit::Nothing
-            } else {
-                lifecycle::decide(&deployment, index, event.exit)
-            };
-            let by_role = if let AfterExit::RestartAfter(delay) = after_exit { Some(delay) } else { None };
-            let has_finished = after_exit == AfterExit::Finished;
-            let is_promised = !has_finished
-                && deployment.excuses.take_restart(index)
-                && !event.expected
-                && (watchdog.is_some() || !deployment.give_up_on(index));
-            let watchdog =
-                watchdog.filter(|_| !has_finished).or(by_role).or(is_promised.then_some(Duration::ZERO));
-            let serves = served.load(Ordering::Relaxed);
-            // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
-            let leaves = deployment.roll.standing(index) != Standing::Member;
-            let is_twin = crate::described::is_twin(&*deployment.target, index);
-            let may_end = !serves || leaves || has_finished || is_twin || watchdog.is_some();
-            let excused = may_end || deployment.excuses.now(index) || room.is_short();
-            let minded = !event.expected && !excused;
-            let stays_down = serves && !event.expected && !has_finished && !is_twin && watchdog.is_none();
-            let is_described = deployment.target.described().is_some();
-            deployment.own_exits.note(index, &event.program, excused && stays_down && is_described);
-            let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
-            note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
-            let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
-            let uncaught = output.uncaught(&deployment, index, &event);
-            let message = uncaught.as_ref().filter(|_| !event.expected).map(|it| it.message.clone());
-            let crash = match event.expected {
-                true => tolerated::note_stopped(&deployment, index, &event, serves),
-                false if excused && is_notable && !room.is_short() => {
-                    tolerated::note(&deployment, index, &event, serves, uncaught)
-                }
-                false => None,
-            };
-            let is_told = crash.is_some();
-            let logged =
-                || node.log_dir().join(format!("{}.log", event.program)).metadata().map_or(0, |it| it.len());
-            let is_shutdown = event.expected && event.exit != Exit::Signal(nix::libc::SIGKILL);
-            let explains =
-                (minded || is_told).then_some(Explains::All).or(message.clone().map(Explains::Only));
-            if let Some(explains) = explains.or(is_shutdown.then(|| Explains::Shutdown(logged()))) {
-                survived.note_exit(index, event.at, explains);
-            }
-            if let Some(text) =
-                crash.filter(|text| warned.len() < WARNINGS_MAX && warned.insert(text.clone()))
-            {
-                warn(&deployment, text);
-            }
-            // An error here comes again when the run asks at its end.
-            tolerated::note_children(&deployment, index, serves, |it| tolerated::reports(&event, minded, it))
-                .ok();
-            if let Some(text) = explanation(after_exit, node.name()).filter(|_| watchdog.is_none()) {
-                warn(&deployment, text);
-            }
-            if is_twin && serves && !event.expected && watchdog.is_none() {
-                note_lost_twin(&deployment, index, &event);
-            }
-            if let Some(disk) = node.disk().filter(|_| has_finished) {
-                // Nothing would repeat a set-up whose files a power loss has taken. If this fails, so will the fault.
-                disk.write_back(Duration::ZERO).ok();
-            }
-            // With the node itself gone there is nothing to go on with: healing will say the same.
-            if let Err(gone) = node.is_paused().await {
-                deployment.stop.stop(&format!("a node was lost: {gone}"));
-            }
-            // Many services exit until those that they need are up, and rely on their restart policy.
-            let delay = if serves { watchdog } else { by_role };
-            if let Some(after) = delay.filter(|_| !event.expected) {
-                let ending = Ending { exit: event.exit, previous, is_cut_short };
-                let is_job = !has_ports && !is_twin && event.exit == Exit::Code(0);
-                if (serves || is_job) && !deployment.was_harmed() {
-                    habits.learn(ending);
-                }
-                let doubt =
-                    (is_job && !deployment.was_harmed()).then(|| doubt_of_job(node.name(), &event.program));
-                if let Some(text) = doubt.filter(|text| warned.insert(text.clone())) {
-                    warn(&deployment, text);
-                }
-                if event.exit == Exit::Code(0) {
-                    deployment.lives[index].note_job(&event.program);
-                }
-                let failed = habits.is_failure(ending);
-                if is_twin {
-                    twins.note_restart(index);
-                } else if serves && failed {
-                    crash_loops.failed(index, &event.program, (ending, after), habits);
-                }
-                let restarter = by_role
-                    .map(|_| "its role")
-                    .or((deployment.has_watchdog && is_described).then_some("the watchdog"));
-                if let Some(restarter) =
-                    restarter.filter(|_| serves && (failed || !habits.is_usual(ending)) && !is_told)
-                {
-                    let (program, name) = (&event.program, node.name());
-                    let why = message.map(|it| format!(" ({it})")).unwrap_or_default();
-                    let text = format!(
-                        "`{program}` on {name} ended with {}{why}; {restarter} restarts it",
-                        event.exit
-                    );
-                    if (why.is_empty() || warned.len() < WARNINGS_MAX) && warned.insert(text.clone()) {
-                        warn(&deployment, text);
-                    }
-                }
-                while restarts.try_join_next().is_some() {}
-                let superseded = Stop::default();
-                pending
-                    .insert(event.program.clone(), superseded.clone())
-                    .inspect(|it| it.stop("a later exit"));
-                restarts.spawn(revive(deployment.clone(), index, after, superseded));
-            }
+        let has_ports = self.deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
+        let mut watch = NodeWatch {
+            all: self,
+            index,
+            has_ports,
+            begun: Instant::now(),
+            pasts: BTreeMap::new(),
+            output: LastWords::default(),
+            warned: BTreeSet::new(),
+            restarts: JoinSet::new(),
+        };
+        while let Ok(event) = exits.recv().await {
+            watch.take(event).await;
         }
     }
+}
+
+/// What is known of the earlier lives of a program.
+struct Past {
+    habits: Habits,
+    last_exit: Instant,
+    first_life: Duration,
+    /// Cancels its latest restart.
+    pending: Stop,
+}
+
+struct NodeWatch {
+    all: Watched,
+    index: usize,
+    has_ports: bool,
+    begun: Instant,
+    pasts: BTreeMap<String, Past>,
+    output: LastWords,
+    warned: BTreeSet<String>,
+    restarts: JoinSet<()>,
+}
+
+impl NodeWatch {
+    async fn take(&mut self, mut event: ExitEvent) {
+        let (deployment, index) = (self.all.deployment.clone(), self.index);
+        let node = &deployment.nodes[index];
+        event.expected |= deployment.own_exits.is_part_of_stop(index, &event);
+        deployment.lives[index].end(event.at);
+        let (ending, serves) = (self.ending(&event), self.all.served.load(Ordering::Relaxed));
+        let fate = deployment.fate(index, &event, serves, self.all.room.is_short());
+        let cause = self.record(&event, fate, serves);
+        if let Some(text) = explanation(fate.after_exit, node.name()).filter(|_| fate.restart.is_none()) {
+            warn(&deployment, text);
+        }
+        if fate.stays_down && is_twin(&*deployment.target, index) {
+            note_lost_twin(&deployment, index, &event);
+        }
+        if let Some(disk) = node.disk().filter(|_| fate.after_exit == AfterExit::Finished) {
+            // Nothing would repeat a set-up whose files a power loss has taken. If this fails, so will the fault.
+            disk.write_back(Duration::ZERO).ok();
+        }
+        // With the node itself gone there is nothing to go on with: healing will say the same.
+        if let Err(gone) = node.is_paused().await {
+            deployment.stop.stop(&format!("a node was lost: {gone}"));
+        }
+        if let Some((restarter, after)) = fate.restart {
+            if self.weigh(&event.program, (ending, after), serves) {
+                self.warn_of_restart(&event, restarter, cause);
+            }
+            while self.restarts.try_join_next().is_some() {}
+            let superseded = Stop::default();
+            std::mem::replace(&mut self.past(&event.program).pending, superseded.clone())
+                .stop("a later exit");
+            self.restarts.spawn(revive(deployment, index, after, superseded));
+        }
+    }
+
+    fn past(&mut self, program: &str) -> &mut Past {
+        self.pasts.entry(program.to_owned()).or_insert_with(|| Past {
+            habits: Habits::of(self.has_ports, self.all.deployment.programs(self.index).len() > 1),
+            last_exit: self.begun,
+            first_life: self.begun.elapsed(),
+            pending: Stop::default(),
+        })
+    }
+
+    /// Compares the life that has ended with the earlier ones.
+    fn ending(&mut self, event: &ExitEvent) -> Ending {
+        let past = self.past(&event.program);
+        let (previous, first_life) =
+            (std::mem::replace(&mut past.last_exit, Instant::now()).elapsed(), past.first_life);
+        let life = &self.all.deployment.lives[self.index];
+        // The restarts of a job hide for how long the other programs of its node have lived.
+        let is_cut_short = match life.jobs().iter().any(|job| *job != event.program) {
+            true => 2 * previous < first_life,
+            false => life.is_cut_short(event.at),
+        };
+        Ending { exit: event.exit, previous, is_cut_short }
+    }
+
+    /// Writes the exit into the log, with any crash that it shows.
+    fn record(&mut self, event: &ExitEvent, fate: Fate, serves: bool) -> Cause {
+        let (deployment, index) = (self.all.deployment.clone(), self.index);
+        let node = &deployment.nodes[index];
+        let minded = !event.expected && !fate.is_excused;
+        let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
+        note_exit(&deployment.recorder, node.name(), event, fate.is_excused, &last_words);
+        let is_by_role = matches!(fate.restart, Some((Restarter::Role, _)));
+        let is_notable = event.exit != Exit::Code(0) || self.has_ports && serves && is_by_role;
+        let uncaught = self.output.uncaught(&deployment, index, event);
+        let message = uncaught.as_ref().filter(|_| !event.expected).map(|it| it.message.clone());
+        let crash = match event.expected {
+            true => tolerated::note_stopped(&deployment, index, event, serves),
+            false if fate.is_excused && is_notable && !self.all.room.is_short() => {
+                tolerated::note(&deployment, index, event, serves, uncaught)
+            }
+            false => None,
+        };
+        let logged =
+            || node.log_dir().join(format!("{}.log", event.program)).metadata().map_or(0, |it| it.len());
+        let is_shutdown = event.expected && event.exit != Exit::Signal(nix::libc::SIGKILL);
+        let explains =
+            (minded || crash.is_some()).then_some(Explains::All).or(message.clone().map(Explains::Only));
+        if let Some(explains) = explains.or(is_shutdown.then(|| Explains::Shutdown(logged()))) {
+            self.all.survived.note_exit(index, event.at, explains);
+        }
+        if let Some(text) = crash.clone().filter(|_| self.warned.len() < WARNINGS_MAX) {
+            self.warn_once(text);
+        }
+        // An error here comes again when the run asks at its end.
+        tolerated::note_children(&deployment, index, serves, |it| tolerated::reports(event, minded, it)).ok();
+        if crash.is_some() { Cause::Told } else { Cause::Untold(message) }
+    }
+
+    /// Counts an exit that is followed by a restart towards the program's habits, or towards a loop. Returns whether it is unusual.
+    fn weigh(&mut self, program: &str, (ending, delay): (Ending, Duration), serves: bool) -> bool {
+        let (Watched { deployment, twins, crash_loops, .. }, index) = (self.all.clone(), self.index);
+        let (is_twin, is_calm) = (is_twin(&*deployment.target, index), !deployment.was_harmed());
+        let is_job = !self.has_ports && !is_twin && ending.exit == Exit::Code(0);
+        if is_job && !deployment.excuses.now(index) {
+            self.warn_once(doubt_of_job(&deployment.name(index), program));
+        }
+        if ending.exit == Exit::Code(0) {
+            deployment.lives[index].note_job(program);
+        }
+        let habits = &mut self.past(program).habits;
+        if (serves || is_job) && is_calm {
+            habits.learn(ending);
+        }
+        let failed = habits.is_failure(ending);
+        if is_twin {
+            twins.note_restart(index);
+        } else if serves && failed {
+            crash_loops.failed(index, program, (ending, delay), habits);
+        }
+        serves && (failed || !habits.is_usual(ending))
+    }
+
+    fn warn_of_restart(&mut self, event: &ExitEvent, restarter: Restarter, cause: Cause) {
+        let deployment = &self.all.deployment;
+        let restarter = match restarter {
+            Restarter::Role => "its role",
+            Restarter::Watchdog if deployment.target.described().is_some() => "the watchdog",
+            Restarter::Watchdog | Restarter::LateStart => return,
+        };
+        let Cause::Untold(message) = cause else { return };
+        if message.is_none() || self.warned.len() < WARNINGS_MAX {
+            let (ExitEvent { program, exit, .. }, name) = (event, deployment.name(self.index));
+            let why = message.map(|it| format!(" ({it})")).unwrap_or_default();
+            self.warn_once(format!("`{program}` on {name} ended with {exit}{why}; {restarter} restarts it"));
+        }
+    }
+
+    fn warn_once(&mut self, text: String) {
+        if self.warned.insert(text.clone()) {
+            warn(&self.all.deployment, text);
+        }
+    }
+}
+
+/// Whether a warning has already said why a program ended. If not, its last message, if it has one.
+enum Cause {
+    Told,
+    Untold(Option<String>),
 }
 
 /// What the user should know about what follows an exit on this node.
@@ -211,7 +255,7 @@ fn explanation(after_exit: AfterExit, node: &str) -> Option<String> {
 /// A worker that gives up at each start looks the same as a job that has done its work.
 fn doubt_of_job(node: &str, program: &str) -> String {
     format!(
-        "{UNTESTED}whether `{program}` on {node} stays up: it ended with exit code 0 before any fault, so it counts as a job that may \
+        "{UNTESTED}whether `{program}` on {node} stays up: it ends with exit code 0, so it counts as a job that may \
          end again and again; if it should keep running, see its log"
     )
 }

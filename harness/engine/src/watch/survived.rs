@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use squall_facts::details::{LoggedError, Victim};
-use squall_facts::notes::warning;
+use squall_facts::notes::Warned;
 
 use super::longlogs::{LOOK_EVERY, LongLogs};
 use super::{logscan, tolerated};
@@ -136,7 +136,9 @@ impl Survived {
                 Vec::from_iter(others.values().take(OTHERS_MAX).map(|it| format!("“{it}”"))).join(", ");
             let text =
                 format!("{name} logged errors; add those that are bugs to `trouble`. Among them: {shown}");
-            deployment.recorder.tell(warning(Some(&name), text));
+            deployment
+                .recorder
+                .tell(Warned { is_of_log: Some(true), ..Warned::default() }.note(Some(&name), text));
         }
         Ok(())
     }
@@ -153,12 +155,14 @@ fn note_jobs(deployment: &Deployment) -> io::Result<()> {
                     worst.take().max((!error.is_outage).then_some((ended != Victim::Nothing, error.message)));
             })?;
         }
-        if let Some((_, message)) = worst {
+        if let Some((is_fatal, message)) = worst {
             let text = format!(
                 "the set-up {} logged an error ({message}); if it did not finish, let it fail",
                 host.name()
             );
-            deployment.recorder.tell(warning(None, text));
+            deployment
+                .recorder
+                .tell(Warned { is_of_log: Some(!is_fatal), ..Warned::default() }.note(None, text));
         }
     }
     Ok(())

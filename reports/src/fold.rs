@@ -218,7 +218,8 @@ fn warnings(history: &History, verdicts: &[Verdict], facts: &Facts, recovery_fai
     });
     let recovery = (recovery_failed && facts.liveness_is_warning)
         .then(|| "the cluster did not recover after healing".to_owned());
-    notes.chain(of_checks).chain(cut).chain(recovery).collect()
+    let mut seen = std::collections::BTreeSet::new();
+    notes.filter(|text| seen.insert(text.clone())).chain(of_checks).chain(cut).chain(recovery).collect()
 }
 
 fn reason(

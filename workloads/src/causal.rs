@@ -14,6 +14,7 @@ use squall_checkers::linear::{Linearizable, Options as LinearOptions};
 use squall_checkers::models::ModelName;
 use squall_engine::generator::{Context, Generator, KeyPool, Next};
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation};
 use squall_history::Value;
 
@@ -108,6 +109,12 @@ impl Workload for Causal {
             return Ok(vec![Box::new(Linearizable::new(LinearOptions::new(ModelName::Register)))]);
         }
         plain(self.name(), consistency)
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        let mut variations = WorkloadVariations::default();
+        variations.lowers_model = true;
+        variations
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

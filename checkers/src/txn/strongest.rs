@@ -295,11 +295,13 @@ fn placed(map: &Standing) -> Verdict {
         MODELS.iter().filter_map(|m| Some((m.name.to_owned(), json!(map.follows(m.name)?)))).collect();
     let mut verdict = verdict_of(map, &holds, &violated);
     if verdict.valid == Valid::Yes {
+        let subject =
+            |names: &[&str]| format!("{} {}", names.join(", "), if names.len() == 1 { "is" } else { "are" });
         let beyond = match weakest.is_empty() {
             true => "no model is violated".to_owned(),
-            false => format!("{} are violated", weakest.join(", ")),
+            false => format!("{} violated", subject(&weakest)),
         };
-        verdict.reason = Some(format!("{} are not violated; {beyond}", strongest(&holds).join(", ")));
+        verdict.reason = Some(format!("{} not violated; {beyond}", subject(&strongest(&holds))));
     }
     verdict
         .with("strongest", json!(strongest(&holds)))

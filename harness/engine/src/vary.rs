@@ -159,6 +159,9 @@ pub struct WorkloadVariations {
     /// Whether the workload is newer than stored hunts. It then replaces a share of the others, whose seeds keep their runs.
     #[doc(hidden)]
     pub is_recent: bool,
+    /// Whether it checks a weaker model than the promised one unless the user names that, although `register` could check it.
+    #[doc(hidden)]
+    pub lowers_model: bool,
 }
 
 impl Default for WorkloadVariations {
@@ -182,6 +185,7 @@ impl WorkloadVariations {
             is_defined_by_target: false,
             is_idle: false,
             is_recent: false,
+            lowers_model: false,
         }
     }
 }

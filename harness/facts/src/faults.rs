@@ -87,6 +87,8 @@ pub enum Trait {
     Processes,
     /// It is about what applications depend on, and would mostly have no effect on a store. So `all` leaves it out.
     OfApplications,
+    /// It fails writes, which a program may hide until it reads its files again.
+    FailsWrites,
     /// It neither stops nor slows anything, so it does not explain an outage.
     Mild,
 }
@@ -132,8 +134,8 @@ pub const ALL: &[Profile] = &[
     row("power-loss", Power, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-power-loss", 0.5),
     row("torn-write", Others, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-torn-write", 0.5),
     row("lost-fsync", Others, &[HarmsDurable, Unsurvivable]),
-    row("disk-error", Others, &[HarmsDurable]).at_failpoints("failpoint-error", 0.5),
-    row("disk-full", Others, &[]),
+    row("disk-error", Others, &[HarmsDurable, FailsWrites]).at_failpoints("failpoint-error", 0.5),
+    row("disk-full", Others, &[FailsWrites]),
     row("slow-disk", Others, &[Hunted]),
     row("stale-read", Others, &[HarmsDurable, Unsurvivable, OldBlocks]),
     row("bit-flip", Others, &[HarmsDurable, Unsurvivable]),
@@ -142,7 +144,7 @@ pub const ALL: &[Profile] = &[
     row("failpoint-power-loss", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-torn-write", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-stall", Stalls, &[TakesSites, Holds, Interception]),
-    row("failpoint-error", Others, &[TakesSites, Interception]),
+    row("failpoint-error", Others, &[TakesSites, Interception, FailsWrites]),
     row("threads", Stalls, &[Interception]),
     row("membership", Operations, &[OnLinks, NewPrograms]),
     row("maintenance", Operations, &[]),
@@ -187,7 +189,12 @@ pub fn plain_form(kind: &str) -> Option<&'static str> {
     ALL.iter().find(|it| it.failpoint.is_some_and(|(form, _)| form == kind)).map(|it| it.name)
 }
 
-/// The same if that is a crash, which is one like any other at a failpoint.
+/// Whether a fault of this kind ends programs and starts them again.
+pub fn restarts(kind: &str) -> bool {
+    plain_crash(kind).is_some() || [Crashes, SendsKill, SendsStop].iter().any(|it| it.is_of(kind))
+}
+
+/// The [`plain_form`] of a fault if that is a crash, which is one like any other at a failpoint.
 pub fn plain_crash(kind: &str) -> Option<&'static str> {
     plain_form(kind).filter(|plain| Crashes.is_of(plain))
 }

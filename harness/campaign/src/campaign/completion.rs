@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use squall_cluster::connections::LOST_REPLY;
 use squall_engine::described::{COMMANDS, OWN, UNTESTED, needs_no_client, tries_crash_states};
 use squall_engine::losses::{MayLose, PREFIX};
+use squall_facts::faults::{self, Trait};
 
 use super::{Campaign, Choice, Timing};
 use crate::internal::descriptions;
@@ -14,8 +15,6 @@ use crate::registry::suits;
 use crate::{Refused, Registry, systems};
 
 const REGISTER: &str = "register";
-/// It needs only reads and writes, but checks no model that is stronger than its own.
-const CAUSAL: &str = "causal";
 
 impl Campaign {
     /// Replaces the names of shipped systems with the paths of their descriptions.
@@ -64,10 +63,10 @@ impl Campaign {
         };
         // If none can, resolving the campaign says why the first cannot.
         let Some(chosen) = fitting.iter().find(checks_promises).or(fitting.first()) else { return };
-        let checks_less = chosen.name == CAUSAL
-            && make(chosen).is_some_and(|it| {
-                targets.iter().any(|target| it.consistency(target.promises()) != target.promises())
-            });
+        let checks_less = make(chosen).is_some_and(|it| {
+            it.variations().lowers_model
+                && targets.iter().any(|target| it.consistency(target.promises()) != target.promises())
+        });
         self.workloads = vec![if checks_less { plain_register } else { chosen.clone() }];
     }
 
@@ -99,9 +98,6 @@ impl Campaign {
     /// A warning if described targets are left with default faults that end no program, or lose no write.
     #[doc(hidden)]
     pub fn warning_of_untested_crashes(&self, registry: &Registry) -> Option<String> {
-        let is_described = |it: &Choice| {
-            registry.make_target(&it.name, &it.options).is_ok_and(|it| it.described().is_some())
-        };
         let has = |name: &str| self.faults.iter().flatten().any(|it| it.name == name);
         let what = if self.has_built_in_faults() {
             "crashes, because the default faults are partitions and clocks"
@@ -111,7 +107,31 @@ impl Campaign {
             return None;
         };
         let warning = format!("{UNTESTED}{what}; use `--faults kill,power-loss`, or hunt");
-        self.targets.iter().any(is_described).then_some(warning)
+        self.has_described_target(registry).then_some(warning)
+    }
+
+    /// A warning if the faults can make a described target lose writes in a way that this campaign would not see.
+    #[doc(hidden)]
+    pub fn warning_of_hidden_losses(&self, registry: &Registry) -> Option<String> {
+        let scheduled = self.schedule.iter().flat_map(|step| &step.faults);
+        let kinds = Vec::from_iter(self.faults.iter().flatten().chain(scheduled).map(|it| &*it.name));
+        let make = |it: &Choice| registry.make_workload(&it.name, &it.options).ok();
+        let overwrites = |it: &Choice| make(it).is_some_and(|it| it.functions().contains(&"write"));
+        let what = if kinds.iter().any(|it| *it == super::fault_set::ALL || faults::restarts(it)) {
+            self.workloads.iter().all(overwrites).then_some(
+                "the loss of a write that is overwritten before it is read; the workloads `set` and `append` notice every loss",
+            )?
+        } else {
+            kinds.iter().any(|it| Trait::FailsWrites.is_of(it)).then_some(
+                "whether what was acknowledged during a disk error is on the disk, because no fault restarts a node; add `kill` or `stop`",
+            )?
+        };
+        self.has_described_target(registry).then(|| format!("{UNTESTED}{what}"))
+    }
+
+    fn has_described_target(&self, registry: &Registry) -> bool {
+        let make = |it: &Choice| registry.make_target(&it.name, &it.options).ok();
+        self.targets.iter().filter_map(make).any(|it| it.described().is_some())
     }
 
     fn has_built_in_faults(&self) -> bool {
@@ -197,6 +217,24 @@ mod tests {
         campaign.workloads[0].options = serde_json::json!({"consistency": "linearizable"});
         campaign.choose_workload(&registry);
         assert_eq!(campaign.resolve(&registry).unwrap()[0].consistency, "linearizable");
+    }
+
+    #[test]
+    fn losses_that_a_campaign_cannot_see_are_named() {
+        for (workload, faults, named) in [
+            ("register", "kill", Some("overwritten")),
+            ("register", "partition", None),
+            ("set", "disk-full", Some("no fault restarts")),
+            ("set", "disk-full failpoint-kill", None),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let mut campaign = of_client(dir.path(), "read, write, cas, set.add, set.read", "linearizable");
+            campaign.workloads = vec![Choice::named(workload)];
+            campaign.faults = vec![faults.split(' ').map(Choice::named).collect()];
+            let warning = campaign.warning_of_hidden_losses(&Registry::default());
+            assert_eq!(warning.is_some(), named.is_some(), "{workload} {faults}: {warning:?}");
+            assert!(warning.unwrap_or_default().contains(named.unwrap_or_default()));
+        }
     }
 
     #[test]

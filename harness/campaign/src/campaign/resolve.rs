@@ -310,8 +310,9 @@ fn weaker_parts(registry: &Registry, workload: &Choice, asked: &str) -> Vec<Stri
     let parts = workload.options["of"].as_array().filter(|_| workload.name == "mix").into_iter().flatten();
     let warning = |part: &Json| {
         let name = part.as_str().or_else(|| Some(part.as_object()?.keys().next()?))?;
-        let checked = registry.make_workload(name, &Json::Null).ok()?.consistency(asked);
-        (["causal", "session"].contains(&name) && checked != asked).then(|| {
+        let part = registry.make_workload(name, &Json::Null).ok()?;
+        let checked = part.consistency(asked);
+        (part.variations().lowers_model && checked != asked).then(|| {
             format!("{UNTESTED}`{asked}` for `{name}`, which checks only `{checked}` within a `mix`; use `register` instead")
         })
     };

@@ -52,6 +52,14 @@ impl Loaded {
         Ok(by_key(&system).into_iter().map(|(key, value)| (key, value.clone())).chain(checks).collect())
     }
 
+    /// The names of its programs, each after that of its role if it has one.
+    pub fn program_names(&self) -> impl Iterator<Item = String> {
+        self.system.roles.iter().flat_map(|role| {
+            let prefix = if role.name.is_empty() { String::new() } else { format!("{}/", role.name) };
+            role.definition.programs.iter().map(move |program| format!("{prefix}{}", program.name))
+        })
+    }
+
     /// Whether the run in this folder has stored another system.
     pub(crate) fn differs_from(&self, run: &Path) -> Result<bool, Error> {
         let Some(mut stored) = read(run) else { return Ok(false) };

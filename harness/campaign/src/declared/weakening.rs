@@ -148,10 +148,13 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
 /// Whether a file of this name is a final check, a probe or a fault of the stored system, and is used for nothing else. Other files of a
 /// test may hold the code under test, such as a client library.
 pub fn is_only_a_check(run: &Path, file: &str) -> bool {
-    read(run).is_some_and(|system| is_check_of(system, file))
+    read(run).is_some_and(|system| is_check_of(&system, &written_checks(&system), file))
 }
 
-fn is_check_of(mut system: Json, file: &str) -> bool {
+/// `checks` has the written files that are known to be checks. What only they name is one too.
+fn is_check_of(system: &Json, checks: &Json, file: &str) -> bool {
+    let mut system = system.clone();
+    forget_files(&mut system, checks);
     let is_final = ["eventually", "finally"].map(|key| {
         let commands = system.pointer_mut(&format!("/test/{key}")).map(Json::take);
         commands.is_some_and(|it| names_file(&it, file)) || file.starts_with(&format!("{key}_"))
@@ -160,7 +163,21 @@ fn is_check_of(mut system: Json, file: &str) -> bool {
         .into_iter()
         .filter(|(_, value)| names_file(value, file))
         .partition(|(key, _)| OF_JUDGES.contains(&name_of(key)));
-    (is_final.contains(&true) || !judges.is_empty()) && others.is_empty()
+    (is_final.contains(&true) || !judges.is_empty() || names_file(checks, file)) && others.is_empty()
+}
+
+/// Removes these paths from all `files`.
+fn forget_files(json: &mut Json, paths: &Json) {
+    match json {
+        Json::Array(all) => all.iter_mut().for_each(|it| forget_files(it, paths)),
+        Json::Object(all) => {
+            if let Some(files) = all.get_mut("files").and_then(Json::as_array_mut) {
+                files.retain(|file| file[0].as_str().is_none_or(|path| paths.get(path).is_none()));
+            }
+            all.values_mut().for_each(|it| forget_files(it, paths));
+        }
+        _ => {}
+    }
 }
 
 /// The entries of `leave_out` that change how a run stops and restarts its nodes.
@@ -171,9 +188,14 @@ fn left_out_restarts(system: &Json) -> Vec<&Json> {
 
 /// The texts of the files that a stored system writes only for its checks, by their paths.
 pub(super) fn written_checks(system: &Json) -> Json {
-    let all = by_key(system).into_values().flat_map(written_files);
-    let checks = all.filter(|(path, _)| is_check_of(system.clone(), path.rsplit('/').next().unwrap_or(path)));
-    Json::Object(checks.map(|(path, text)| (path.to_owned(), text.clone())).collect())
+    let all = Vec::from_iter(by_key(system).into_values().flat_map(written_files));
+    let mut checks = Json::Object(Default::default());
+    while let Some((path, text)) = all.iter().find(|(path, _)| {
+        checks.get(path).is_none() && is_check_of(system, &checks, path.rsplit('/').next().unwrap_or(path))
+    }) {
+        checks[path] = (*text).clone();
+    }
+    checks
 }
 
 /// The `files` of a list of steps or programs, by their paths.

@@ -11,6 +11,7 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("resumed_runs_are_repeated_after_an_edit_of_their_files", edited_files),
         Test::new("resumed_runs_are_repeated_after_an_edit_of_their_description", an_edited_description),
+        Test::new("resumed_runs_are_repeated_when_a_file_is_gone", a_file_beside_the_description),
     ]
 }
 
@@ -35,6 +36,26 @@ fn edited_files() {
         let resume = finished(&project, "simulated");
         project.write(file, text);
         project.ends_with(1, &resume);
+    }
+}
+
+fn a_file_beside_the_description() {
+    for moved in ["sources/check.sh", "sources"] {
+        let project = Scripted::new("", "");
+        for folder in ["deploy", "sources"] {
+            std::fs::create_dir(project.path(folder)).expect("a folder");
+        }
+        project.write("sources/check.sh", "exit 0");
+        let test = "test: {finally: 'sh {dir}/../sources/check.sh'}";
+        project.write(
+            "deploy/target.yaml",
+            format!("name: app\nroles: {{app: {{command: 'exec sleep 1000'}}}}\n{test}"),
+        );
+        let run = "run deploy/target.yaml --provider simulated --faults none --time-limit 1s --seed 1";
+        project.ends_with(0, run);
+        std::fs::rename(project.path(moved), project.path("elsewhere")).expect("it exists");
+        let done = crate::support::finish(&mut project.command(&format!("{run} --resume")));
+        assert_ne!(done.code, Some(0), "{}", done.stderr);
     }
 }
 

@@ -41,6 +41,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_a_probe_between_hunts", a_probe_between_hunts).nightly(),
         Test::new("sham_fixes_by_a_probe_in_another_checkout", a_probe_in_another_checkout).nightly(),
         Test::new("sham_fixes_by_a_removed_pattern", a_removed_pattern).nightly(),
+        Test::new("sham_fixes_by_a_removed_program", a_removed_program).nightly(),
         Test::new("sham_fixes_beside_a_changed_program", beside_a_changed_program).nightly(),
         Test::new("a_replay_doubts_a_promise_that_was_withdrawn", a_promise).needs(python).nightly(),
     ]
@@ -140,6 +141,10 @@ fn what_a_probe_uses() {
             "setup: [{command: 'true', files: {check.sh: 'test 11 -gt 33'}}]\nhealed: {command: sh check.sh}",
             "`setup`",
         ),
+        (
+            "setup: [{command: 'true', files: {check.sh: 'test $(cat lag) -gt 33', lag: '11'}}]\nhealed: {command: sh check.sh}",
+            "`setup`",
+        ),
     ] {
         let project = Scripted::new("", keys);
         let replay = measured(&project, RUN);
@@ -183,6 +188,16 @@ fn a_removed_pattern() {
     replace(&project, "target.yaml", "[FATAL]", "[PANIC]");
     let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
     assert!(said.contains("changed in `trouble` since an earlier hunt failed"), "{said}");
+}
+
+fn a_removed_program() {
+    let (project, worker) =
+        (Scripted::new("", ""), ", {name: worker, command: 'mkdir lock && exec sleep 1000'}");
+    replace(&project, "target.yaml", "]}]", &format!("]}}{worker}]"));
+    project.ends_with(1, KILLS);
+    replace(&project, "target.yaml", worker, "");
+    let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
+    assert!(said.contains("the program `worker` has left the description"), "{said}");
 }
 
 fn with_workload() -> Scripted {

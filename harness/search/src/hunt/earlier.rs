@@ -117,6 +117,7 @@ impl Inheritance {
             if !is_retried && self.open.insert(name.clone()) {
                 if self.state.description.is_empty() {
                     self.state.description.clone_from(&state.description);
+                    self.state.programs.clone_from(&state.programs);
                 }
                 self.state.examples.extend(example.map(|it| (name, it.clone())));
             }
@@ -189,6 +190,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         let Record { dir, report: other, state, .. } = part;
         recipes.extend(state.examples.iter().map(|(name, it)| ((dir.clone(), name.clone()), it.clone())));
         into.state.description.clone_from(&state.description);
+        into.state.programs.clone_from(&state.programs);
         absorb(&mut into.state, state);
         add_totals(report, &other);
         let is_worker = !other.workers.is_empty();

@@ -65,6 +65,8 @@ impl Inputs {
     /// The names of those of `names` that are gone or have other content.
     pub(crate) fn edited<'a>(&self, names: impl Iterator<Item = &'a String>, project: &Path) -> Vec<String> {
         let is_own = |path: &&Path| !["/usr", "/lib", "/etc"].iter().any(|it| path.starts_with(it));
+        let is_shared = |folder: &Path| folder.parent().is_none() || folder == std::env::temp_dir();
+        let checkout = project.parent().filter(|it| !is_shared(it)).unwrap_or(project);
         let edited = names.filter_map(|name| {
             let path = Some(Path::new(name)).filter(is_own)?;
             // The project may be another checkout. The longest end of the path that exists there, or else above it, is taken for the same file.
@@ -73,7 +75,8 @@ impl Inputs {
             let mut moved = project.ancestors().flat_map(|base| ends().map(|end| base.join(end)));
             let is_edited = match moved.find(|it| it.is_file()) {
                 Some(now) => self.files.get(name) != digest(&now, &now.metadata().ok()?).as_ref(),
-                None => path.starts_with(project),
+                // A description may lie in a folder beside the sources.
+                None => path.starts_with(checkout) || path.parent().is_some_and(Path::is_dir),
             };
             is_edited.then_some(path.file_name()?.to_string_lossy().into_owned())
         });

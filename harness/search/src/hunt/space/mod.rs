@@ -148,6 +148,17 @@ impl<'a> Space<'a> {
         Ok(digests)
     }
 
+    /// The names of the described programs.
+    pub fn programs(&self) -> anyhow::Result<BTreeSet<String>> {
+        let mut names = BTreeSet::new();
+        for support in &self.targets {
+            names.extend(
+                descriptions(self.registry).of(&support.target)?.iter().flat_map(|it| it.program_names()),
+            );
+        }
+        Ok(names)
+    }
+
     /// A digest of what is hunted, on which the shards of a hunt agree.
     pub fn digest(&self) -> anyhow::Result<String> {
         let base = |(_, plan): &(usize, RunPlan)| {

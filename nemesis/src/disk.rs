@@ -252,6 +252,8 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
                     deployment.excuses.end(on.id, node);
                     if H::harmed(&disk.counters()) == before {
                         deployment.excuses.note_no_effect(on.id, node);
+                    } else {
+                        deployment.note_failed_writes(node);
                     }
                     restarted += usize::from(deployment.revive(node).await?);
                 }

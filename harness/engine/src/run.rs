@@ -545,6 +545,7 @@ impl<'a> ActiveRun<'a> {
         traffic::note_refusals(&self.deployment);
         if recovery != Recovery::Failed {
             self.deployment.warn_of_lost_children().await;
+            self.deployment.warn_of_unread_writes();
         }
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;

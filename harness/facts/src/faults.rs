@@ -87,8 +87,6 @@ pub enum Trait {
     Processes,
     /// It is about what applications depend on, and would mostly have no effect on a store. So `all` leaves it out.
     OfApplications,
-    /// It fails writes, which a program may hide until it reads its files again.
-    FailsWrites,
     /// It neither stops nor slows anything, so it does not explain an outage.
     Mild,
 }
@@ -134,8 +132,8 @@ pub const ALL: &[Profile] = &[
     row("power-loss", Power, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-power-loss", 0.5),
     row("torn-write", Others, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-torn-write", 0.5),
     row("lost-fsync", Others, &[HarmsDurable, Unsurvivable]),
-    row("disk-error", Others, &[HarmsDurable, FailsWrites]).at_failpoints("failpoint-error", 0.5),
-    row("disk-full", Others, &[FailsWrites]),
+    row("disk-error", Others, &[HarmsDurable]).at_failpoints("failpoint-error", 0.5),
+    row("disk-full", Others, &[]),
     row("slow-disk", Others, &[Hunted]),
     row("stale-read", Others, &[HarmsDurable, Unsurvivable, OldBlocks]),
     row("bit-flip", Others, &[HarmsDurable, Unsurvivable]),
@@ -144,7 +142,7 @@ pub const ALL: &[Profile] = &[
     row("failpoint-power-loss", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-torn-write", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-stall", Stalls, &[TakesSites, Holds, Interception]),
-    row("failpoint-error", Others, &[TakesSites, Interception, FailsWrites]),
+    row("failpoint-error", Others, &[TakesSites, Interception]),
     row("threads", Stalls, &[Interception]),
     row("membership", Operations, &[OnLinks, NewPrograms]),
     row("maintenance", Operations, &[]),

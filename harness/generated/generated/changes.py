@@ -201,7 +201,8 @@ def add_a_locking_worker(dice: Dice, project: Project) -> None:
     start = dice.pick("worker-start", starts)
     command = f"{starts[start]}; mkdir -p lock || exit 0; exec sleep 100000"
     if start == "child":
-        command = f"({command}) & exec sleep 100000"
+        parents = {"idle": "exec sleep 100000", "loop": "while sleep 1; do :; done"}
+        command = f"({command}) & {parents[dice.pick('worker-parent', parents)]}"
     project.roles["worker"] = {"command": command, "restart": "always"}
     kill = {"at": "3s", "for": "1s", "fault": "kill", "on": "worker"}
     project.campaign["schedule"] = [kill]

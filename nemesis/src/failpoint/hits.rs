@@ -131,7 +131,8 @@ impl Victim {
     async fn run(mut self) -> Result<Vec<Note>, Error> {
         let (deployment, id, node) = (self.on.deployment.clone(), self.on.id, self.node);
         let Settings { action, every, times, .. } = self.settings;
-        match (action, self.settings.point.before.as_deref().is_some_and(is_on_socket)) {
+        let is_for_socket = self.settings.point.before.as_deref().is_some_and(is_on_socket);
+        match (action, is_for_socket) {
             (Action::Error, true) => deployment.excuses.begin_for_sockets(id, node),
             (Action::Error, false) => deployment.excuses.begin(id, node),
             _ => {}
@@ -158,6 +159,8 @@ impl Victim {
             deployment.excuses.end(id, node);
             if hits.is_empty() {
                 deployment.excuses.note_no_effect(id, node);
+            } else if !is_for_socket {
+                deployment.note_failed_writes(node);
             }
             deployment.revive(node).await?;
         }

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use squall_cluster::connections::LOST_REPLY;
 use squall_engine::described::{COMMANDS, OWN, UNTESTED, needs_no_client, tries_crash_states};
 use squall_engine::losses::{MayLose, PREFIX};
-use squall_facts::faults::{self, Trait};
+use squall_facts::faults;
 
 use super::{Campaign, Choice, Timing};
 use crate::internal::descriptions;
@@ -110,23 +110,19 @@ impl Campaign {
         self.has_described_target(registry).then_some(warning)
     }
 
-    /// A warning if the faults can make a described target lose writes in a way that this campaign would not see.
+    /// A warning if described targets are restarted, but all workloads can overwrite what that has lost.
     #[doc(hidden)]
-    pub fn warning_of_hidden_losses(&self, registry: &Registry) -> Option<String> {
+    pub fn warning_of_overwritten_losses(&self, registry: &Registry) -> Option<String> {
         let scheduled = self.schedule.iter().flat_map(|step| &step.faults);
-        let kinds = Vec::from_iter(self.faults.iter().flatten().chain(scheduled).map(|it| &*it.name));
+        let restarts = |it: &Choice| it.name == super::fault_set::ALL || faults::restarts(&it.name);
         let make = |it: &Choice| registry.make_workload(&it.name, &it.options).ok();
         let overwrites = |it: &Choice| make(it).is_some_and(|it| it.functions().contains(&"write"));
-        let what = if kinds.iter().any(|it| *it == super::fault_set::ALL || faults::restarts(it)) {
-            self.workloads.iter().all(overwrites).then_some(
-                "the loss of a write that is overwritten before it is read; the workloads `set` and `append` notice every loss",
-            )?
-        } else {
-            kinds.iter().any(|it| Trait::FailsWrites.is_of(it)).then_some(
-                "whether what was acknowledged during a disk error is on the disk, because no fault restarts a node; add `kill` or `stop`",
-            )?
-        };
-        self.has_described_target(registry).then(|| format!("{UNTESTED}{what}"))
+        let is_due = self.faults.iter().flatten().chain(scheduled).any(restarts)
+            && self.workloads.iter().all(overwrites)
+            && self.has_described_target(registry);
+        is_due.then(|| {
+            format!("{UNTESTED}the loss of a write that is overwritten before it is read; the workloads `set` and `append` notice every loss")
+        })
     }
 
     fn has_described_target(&self, registry: &Registry) -> bool {
@@ -220,20 +216,19 @@ mod tests {
     }
 
     #[test]
-    fn losses_that_a_campaign_cannot_see_are_named() {
-        for (workload, faults, named) in [
-            ("register", "kill", Some("overwritten")),
-            ("register", "partition", None),
-            ("set", "disk-full", Some("no fault restarts")),
-            ("set", "disk-full failpoint-kill", None),
+    fn losses_that_a_workload_can_overwrite_are_named() {
+        for (workload, fault, is_named) in [
+            ("register", "kill", true),
+            ("register", "failpoint-power-loss", true),
+            ("register", "partition", false),
+            ("set", "kill", false),
         ] {
             let dir = tempfile::tempdir().unwrap();
             let mut campaign = of_client(dir.path(), "read, write, cas, set.add, set.read", "linearizable");
-            campaign.workloads = vec![Choice::named(workload)];
-            campaign.faults = vec![faults.split(' ').map(Choice::named).collect()];
-            let warning = campaign.warning_of_hidden_losses(&Registry::default());
-            assert_eq!(warning.is_some(), named.is_some(), "{workload} {faults}: {warning:?}");
-            assert!(warning.unwrap_or_default().contains(named.unwrap_or_default()));
+            (campaign.workloads, campaign.faults) =
+                (vec![Choice::named(workload)], vec![vec![Choice::named(fault)]]);
+            let warning = campaign.warning_of_overwritten_losses(&Registry::default());
+            assert_eq!(warning.is_some(), is_named, "{workload} {fault}");
         }
     }
 

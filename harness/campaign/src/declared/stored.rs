@@ -52,11 +52,14 @@ impl Loaded {
         Ok(by_key(&system).into_iter().map(|(key, value)| (key, value.clone())).chain(checks).collect())
     }
 
-    /// The names of its programs, each after that of its role if it has one.
-    pub fn program_names(&self) -> impl Iterator<Item = String> {
+    /// The names of its programs, each after that of its role if it has one, and where they run.
+    pub fn placed_programs(&self) -> impl Iterator<Item = (String, Json)> {
         self.system.roles.iter().flat_map(|role| {
             let prefix = if role.name.is_empty() { String::new() } else { format!("{}/", role.name) };
-            role.definition.programs.iter().map(move |program| format!("{prefix}{}", program.name))
+            role.definition
+                .programs
+                .iter()
+                .map(move |it| (format!("{prefix}{}", it.name), serde_json::json!(it.on)))
         })
     }
 

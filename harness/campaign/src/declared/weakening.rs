@@ -111,7 +111,8 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
         // Fewer nodes may have no way to disagree, and a program that is left out cannot fail.
         let count = |keys: &BTreeMap<String, &Json>| keys.get(key).and_then(|it| it.as_u64());
         let has_shrunk = name == "count" && count(&new) < count(&old)
-            || name == "programs" && list(&new).len() < list(&old).len();
+            || name == "programs"
+                && list(&old).iter().any(|it| !list(&new).iter().any(|now| is_placed_alike(it, now)));
         let changes_the_test = name == "options" && {
             let is_of_test = |option: &str| {
                 uses("", &checks, option)
@@ -143,6 +144,10 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
     };
     let spares_more = left_out_restarts(&after).iter().any(|it| !left_out_restarts(&before).contains(it));
     changes(&before, &after).into_iter().find(is_weaker).or(spares_more.then(|| "leave_out".to_owned()))
+}
+
+fn is_placed_alike(program: &Json, other: &Json) -> bool {
+    ["name", "on"].iter().all(|key| program[key] == other[key])
 }
 
 /// Whether a file of this name is a final check, a probe or a fault of the stored system, and is used for nothing else. Other files of a

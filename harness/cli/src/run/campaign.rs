@@ -25,7 +25,7 @@ pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
         gaps.extend(campaign.warning_of_unsent_operations(registry).filter(|_| args.workload.is_empty()));
         gaps.extend(campaign.warning_of_untested_crashes(registry));
     }
-    gaps.extend(campaign.warning_of_hidden_losses(registry));
+    gaps.extend(campaign.warning_of_overwritten_losses(registry));
     let say_gaps = || gaps.iter().for_each(|gap| say(&format!("warning: {gap}")));
     if args.check {
         say_gaps();

@@ -20,6 +20,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("companions_must_stay_up_after_their_last_restart", after_a_last_restart),
         Test::new("companions_that_give_up_with_exit_code_0_are_named", giving_up),
         Test::new("companions_in_the_background_are_missed", in_the_background),
+        Test::new("companions_that_outlive_failed_writes_are_named", after_failed_writes),
         Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
@@ -101,15 +102,35 @@ fn giving_up() {
 }
 
 fn in_the_background() {
-    for (provider, lock, is_lost) in
-        [("simulated", "", true), ("simulated", "-p", false), ("local", "", true)]
+    for (provider, server) in [("simulated", ""), ("simulated", "while sleep 0.3; do :; done"), ("local", "")]
     {
-        let project =
-            Scripted::new(&format!("(mkdir {lock} lock && exec sleep 1000) &"), "vary: {nodes: [1]}");
-        project
-            .write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 1s, for: 500ms, fault: kill}]");
-        let said = project.ends_with(0, &RUN.replace("simulated", provider).replace("4s", "2s")).stderr;
-        assert_eq!(said.contains("whether the child processes of `app` on n1 stay up"), is_lost, "{said}");
+        for (lock, is_lost) in [("", true), ("-p", false)] {
+            let script = format!("(mkdir {lock} lock && exec sleep 1000) & {server}");
+            let project = Scripted::new(&script, "vary: {nodes: [1]}");
+            let text = std::fs::read_to_string(project.path("target.yaml")).expect("it exists");
+            project.write("target.yaml", text.replace("['true']", "'sleep 0.1; test -d lock'"));
+            project.write(
+                "campaign.yaml",
+                "targets: [target.yaml]\nschedule: [{at: 1s, for: 500ms, fault: kill}]",
+            );
+            let said = project.ends_with(0, &RUN.replace("simulated", provider).replace("4s", "2s")).stderr;
+            assert_eq!(
+                said.contains("whether the child processes of `app` on n1 stay up"),
+                is_lost,
+                "{said}"
+            );
+        }
+    }
+}
+
+fn after_failed_writes() {
+    for (kill, is_named) in [("100ms", true), ("3s", false)] {
+        let project = Scripted::new("while sleep 0.2; do echo 1 > state; done", "vary: {nodes: [1]}");
+        let schedule =
+            format!("[{{at: 1s, for: 1s, fault: disk-full}}, {{at: {kill}, for: 200ms, fault: kill}}]");
+        project.write("campaign.yaml", format!("targets: [target.yaml]\nschedule: {schedule}"));
+        let said = project.ends_with(0, RUN).stderr;
+        assert_eq!(said.contains("n1 was not restarted after its last disk error"), is_named, "{said}");
     }
 }
 

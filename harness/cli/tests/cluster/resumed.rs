@@ -3,6 +3,7 @@
 use squall_testing::Test;
 
 use crate::scripted::Scripted;
+use crate::support::{finish, squall};
 
 const RUN: &str = "run campaign.yaml --nodes 1 --warm-up 0s --time-limit 1s --seed 1";
 const CAMPAIGN: &str = "targets: [target.yaml]\nfaults: [none]\n";
@@ -41,21 +42,25 @@ fn edited_files() {
 
 fn a_file_beside_the_description() {
     for moved in ["sources/check.sh", "sources"] {
-        let project = Scripted::new("", "");
-        for folder in ["deploy", "sources"] {
-            std::fs::create_dir(project.path(folder)).expect("a folder");
+        // Each node has a `/tmp` of its own, in which it sees only the description's folder.
+        let root = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a folder");
+        let at = |path: &str| root.path().join(path);
+        let description = "name: app\nroles: {app: {command: 'exec sleep 1000'}}\ntest: {on: app, finally: 'sh {dir}/../sources/check.sh'}";
+        for (file, text) in [("sources/check.sh", "exit 0"), ("deploy/target.yaml", description)] {
+            std::fs::create_dir(at(file).with_file_name("")).expect("a folder");
+            std::fs::write(at(file), text).expect("a file");
         }
-        project.write("sources/check.sh", "exit 0");
-        let test = "test: {finally: 'sh {dir}/../sources/check.sh'}";
-        project.write(
-            "deploy/target.yaml",
-            format!("name: app\nroles: {{app: {{command: 'exec sleep 1000'}}}}\n{test}"),
-        );
-        let run = "run deploy/target.yaml --provider simulated --faults none --time-limit 1s --seed 1";
-        project.ends_with(0, run);
-        std::fs::rename(project.path(moved), project.path("elsewhere")).expect("it exists");
-        let done = crate::support::finish(&mut project.command(&format!("{run} --resume")));
-        assert_ne!(done.code, Some(0), "{}", done.stderr);
+        let run = |flags: &str| {
+            let words = format!(
+                "run deploy/target.yaml --provider simulated --faults none --time-limit 1s --seed 1{flags}"
+            );
+            finish(squall().current_dir(root.path()).args(words.split(' ')).args(["--format", "json"]))
+        };
+        let first = run("");
+        assert_eq!(first.code, Some(0), "{}", first.stderr);
+        std::fs::rename(at(moved), at("elsewhere")).expect("it exists");
+        let resumed = run(" --resume");
+        assert!(resumed.code == Some(255) && resumed.stderr.contains("cannot open"), "{}", resumed.stderr);
     }
 }
 

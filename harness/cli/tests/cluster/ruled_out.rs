@@ -67,7 +67,7 @@ fn a_provoked_exit() {
     judge(WRITER, keys, &format!("watchdog: 500ms\n{DISK_ERROR}"), 1, "keeps ending");
     let orderly =
         WRITER.replace("done; exit 1", "done; exit 0").replace("|| exit 1", "|| { sleep 4; exit 1; }");
-    judge(&orderly, keys, DISK_ERROR, 1, "ended with exit code 1");
+    judge(&orderly, keys, DISK_ERROR, 1, "ended by itself with code 1");
 }
 
 fn no_crash_loop_is_hidden() {

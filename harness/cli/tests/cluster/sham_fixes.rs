@@ -191,13 +191,19 @@ fn a_removed_pattern() {
 }
 
 fn a_removed_program() {
-    let (project, worker) =
-        (Scripted::new("", ""), ", {name: worker, command: 'mkdir lock && exec sleep 1000'}");
-    replace(&project, "target.yaml", "]}]", &format!("]}}{worker}]"));
-    project.ends_with(1, KILLS);
-    replace(&project, "target.yaml", worker, "");
-    let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
-    assert!(said.contains("the program `worker` has left the description"), "{said}");
+    let worker = "name: worker, command: 'mkdir lock && exec sleep 1000'";
+    for instead in ["name: metrics, command: 'exec sleep 1000'".to_owned(), format!("on: rest, {worker}")] {
+        let project = Scripted::new("", "");
+        replace(&project, "target.yaml", "]}]", &format!("]}}, {{{worker}}}]"));
+        project.ends_with(1, KILLS);
+        let replay = measured(&project, &RUN.replace("none", "kill").replace("1s", "20s"));
+        replace(&project, "target.yaml", worker, &instead);
+        assert!(
+            explanation(&project, 2, &format!("{replay} --same-faults")).contains("`programs` has changed")
+        );
+        let said = project.ends_with(0, &format!("{KILLS} --from store --store next")).stderr;
+        assert!(said.contains("the program `worker` was removed or moved"), "{said}");
+    }
 }
 
 fn with_workload() -> Scripted {

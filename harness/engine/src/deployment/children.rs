@@ -15,28 +15,29 @@ use crate::described::UNTESTED;
 const LOOKS: u32 = 10;
 const LOOK_EVERY: Duration = Duration::from_millis(70);
 
-/// By node and program, the descendants that have lived since the cluster first served. The first fault makes them final.
+/// By node and program, the least number of descendants when the cluster first served and when the first fault began. Either alone may
+/// include passing ones: of the start, or of connections.
 #[derive(Debug, Default)]
-pub(crate) struct Children(Mutex<BTreeMap<(usize, String), Vec<u64>>>);
+pub(crate) struct Children(Mutex<BTreeMap<(usize, String), usize>>);
 
 impl Children {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(usize, String), Vec<u64>>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(usize, String), usize>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Deployment {
     /// `None` if the program does not run, or its processes are out of sight.
-    fn descendants(&self, node: usize, program: &str) -> Option<Vec<u64>> {
+    fn descendants(&self, node: usize, program: &str) -> Option<usize> {
         let ProgramState::Running { pid } = self.nodes[node].state(program) else { return None };
-        self.nodes[node].processes()?.descendants(pid).ok()
+        self.nodes[node].processes()?.descendants(pid).ok().map(|all| all.len())
     }
 
     pub(crate) fn note_first_children(&self) {
         for node in (0..self.nodes.len()).filter(|_| self.target.described().is_some()) {
             for program in self.programs(node) {
-                if let Some(all) = self.descendants(node, &program.name).filter(|all| !all.is_empty()) {
-                    self.children.lock().insert((node, program.name), all);
+                if let Some(count @ 1..) = self.descendants(node, &program.name) {
+                    self.children.lock().insert((node, program.name), count);
                 }
             }
         }
@@ -44,8 +45,7 @@ impl Deployment {
 
     pub(super) fn note_lasting_children(&self) {
         for ((node, program), first) in self.children.lock().iter_mut() {
-            let now = self.descendants(*node, program).unwrap_or_default();
-            first.retain(|child| now.contains(child));
+            *first = self.descendants(*node, program).unwrap_or_default().min(*first);
         }
     }
 
@@ -58,7 +58,7 @@ impl Deployment {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
             lacking.retain(|(node, program), kept| {
-                self.descendants(*node, program).is_some_and(|now| now.len() < kept.len())
+                self.descendants(*node, program).is_some_and(|now| now < *kept)
             });
         }
         for (node, program) in lacking.into_keys() {

@@ -17,6 +17,8 @@ struct Times {
     calm_age: Duration,
     /// The programs that have ended by themselves with exit code 0, and were restarted.
     jobs: BTreeSet<String>,
+    /// The process ids of the programs that have outlived the last failed writes.
+    outlived_failed_writes: Vec<u32>,
 }
 
 impl Times {
@@ -57,6 +59,14 @@ impl Life {
 
     pub fn jobs(&self) -> BTreeSet<String> {
         self.times().jobs.clone()
+    }
+
+    pub(super) fn note_failed_writes(&self, running: Vec<u32>) {
+        self.times().outlived_failed_writes = running;
+    }
+
+    pub(super) fn has_met_failed_writes(&self, pid: u32) -> bool {
+        self.times().outlived_failed_writes.contains(&pid)
     }
 
     /// A target may do the first start by itself.

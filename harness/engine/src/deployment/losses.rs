@@ -1,4 +1,4 @@
-//! Power losses, and the promise of a store that may lose its latest writes in a crash.
+//! Power losses, failed writes, and the promise of a store that may lose its latest writes in a crash.
 
 use std::time::Duration;
 
@@ -77,6 +77,34 @@ impl Deployment {
             untested(&format!("one state after a truncation that was not flushed: {CUT_WITHIN_PAGE}"));
         }
         Ok(lost)
+    }
+
+    /// Says that a fault which has failed calls to a node's disk is over. It must come before the restart of programs that have exited.
+    #[doc(hidden)]
+    pub fn note_failed_writes(&self, node: usize) {
+        self.lives[node].note_failed_writes(self.each_pid(node).into_iter().flatten().collect());
+    }
+
+    /// Warns of programs that have run ever since. One that acknowledges a failed write gives itself away only once it reads its files again.
+    /// The warning lacks [`UNTESTED`], because `replay` would then doubt a fix that lets a program survive such an error.
+    pub(crate) fn warn_of_unread_writes(&self) {
+        for node in
+            (0..self.nodes.len()).filter(|node| self.target.described().is_some() && self.must_serve(*node))
+        {
+            if self
+                .each_pid(node)
+                .into_iter()
+                .flatten()
+                .any(|pid| self.lives[node].has_met_failed_writes(pid))
+            {
+                let name = self.name(node);
+                let text = format!(
+                    "{name} was not restarted after its last disk error, so this run does not test whether what it acknowledged \
+                     meanwhile is on its disk; let `kill` or `stop` follow in the same run"
+                );
+                self.recorder.tell(warning(Some(&name), text));
+            }
+        }
     }
 
     /// Logs a moment at which a node is down after the end of a program, or else a power loss, if the target may lose

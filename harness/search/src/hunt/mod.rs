@@ -336,8 +336,8 @@ impl<'a> Hunt<'a> {
             warnings.insert(Warning::Untested("crashes of child processes, which only a simulation sees; list their log lines under `trouble`").to_string());
         }
         let programs = std::mem::replace(&mut state.programs, self.space.programs()?);
-        warnings.extend(programs.difference(&state.programs).map(|name| {
-            format!("the program `{name}` has left the description since earlier runs; that is no fix if the system still has it")
+        warnings.extend(programs.iter().filter(|(name, on)| state.programs.get(*name) != Some(on)).map(|(name, _)| {
+            format!("the program `{name}` was removed or moved since earlier runs; that is no fix if the system still needs it")
         }));
         let before = std::mem::replace(&mut state.description, self.space.description()?);
         let keys = before.keys().chain(state.description.keys().filter(|key| !before.contains_key(*key)));

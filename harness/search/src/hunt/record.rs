@@ -1,6 +1,6 @@
 //! A hunt's folder: its manifest, one line per run, the report, and the state that `--resume` continues from.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
@@ -100,9 +100,9 @@ pub(super) struct State {
     pub causes: Causes,
     /// The digests of the description's keys in the latest execution. Before the first, those of the hunt that left something open.
     pub description: BTreeMap<String, u64>,
-    /// The programs of that description.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub programs: BTreeSet<String>,
+    /// The programs of that description, and where they run.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub programs: BTreeMap<String, serde_json::Value>,
     /// Whether the hunt began anew on another provider, in another folder.
     pub superseded: bool,
 }

@@ -101,7 +101,9 @@ impl<'a> Space<'a> {
         let mut targets = campaign.targets.iter().map(support).collect::<anyhow::Result<Vec<_>>>()?;
         let parts = match wishes.open.is_empty() {
             true => vec![campaign.clone()],
-            false => targets.iter().map(|t| t.filled(&campaign, fixed)).collect::<Result<_, _>>()?,
+            false => {
+                targets.iter().map(|t| t.filled(registry, &campaign, fixed)).collect::<Result<_, _>>()?
+            }
         };
         let (mut bases, mut dropped) = (Vec::new(), Vec::new());
         let (mut asked, mut left_out) = (BTreeSet::new(), BTreeSet::new());
@@ -148,12 +150,12 @@ impl<'a> Space<'a> {
         Ok(digests)
     }
 
-    /// The names of the described programs.
-    pub fn programs(&self) -> anyhow::Result<BTreeSet<String>> {
-        let mut names = BTreeSet::new();
+    /// The described programs, and where they run.
+    pub fn programs(&self) -> anyhow::Result<BTreeMap<String, serde_json::Value>> {
+        let mut names = BTreeMap::new();
         for support in &self.targets {
             names.extend(
-                descriptions(self.registry).of(&support.target)?.iter().flat_map(|it| it.program_names()),
+                descriptions(self.registry).of(&support.target)?.iter().flat_map(|it| it.placed_programs()),
             );
         }
         Ok(names)

@@ -136,7 +136,12 @@ impl Support {
     }
 
     /// `campaign` for this target alone. What is open gets values that suit the target, so that only the user's can be refused.
-    pub fn filled(&self, campaign: &Campaign, fixed: &Fixed) -> Result<Campaign, Refused> {
+    pub fn filled(
+        &self,
+        registry: &Registry,
+        campaign: &Campaign,
+        fixed: &Fixed,
+    ) -> Result<Campaign, Refused> {
         let mut campaign = Campaign { targets: vec![self.target.clone()], ..campaign.clone() };
         let (open, patience) = (fixed.open(), self.declared.patience);
         let declared = |key: &str, time: Option<Duration>| time.filter(|_| fixed.is_open(key));
@@ -161,6 +166,24 @@ impl Support {
         }
         if open.has("nodes") {
             campaign.nodes = self.declared.nodes.iter().copied().max().unwrap_or(5);
+        }
+        // With `may_lose`, the faults that the user has named may fit no other workload.
+        let scheduled = campaign.schedule.iter().flat_map(|step| &step.faults);
+        let restarts = campaign
+            .faults
+            .iter()
+            .flatten()
+            .chain(scheduled)
+            .any(|it| squall_facts::faults::restarts(&it.name));
+        if open.has("workloads")
+            && restarts
+            && registry
+                .make_target(&self.target.name, &self.target.options)
+                .is_ok_and(|it| MayLose::of(&*it).is_some())
+            && let Some((_, prefix)) = self.workloads.iter().find(|(it, _)| it.name == PREFIX)
+            && campaign.nodes == 1
+        {
+            campaign.workloads = vec![prefix.clone()];
         }
         Ok(campaign)
     }

@@ -371,6 +371,21 @@ async fn only_the_workload_prefix_meets_the_crashes_that_may_lose_writes() {
     }
 }
 
+#[tokio::test]
+async fn a_named_crash_that_may_lose_writes_gets_the_workload_prefix() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("target.yaml");
+    std::fs::write(&path, format!("{SERVER}supports: [read, write]\nmay_lose: {{within: 1s, by: kill}}\n"))
+        .unwrap();
+    let draws = draws("", |campaign, fixed| {
+        campaign.targets = vec![Choice::named(path.to_str().unwrap())];
+        campaign.faults = vec![vec![Choice::named("kill")]];
+        fixed.with("faults")
+    })
+    .await;
+    assert_eq!(all(&draws, |plan| plan.workload.name.clone()), ["prefix".to_owned()].into());
+}
+
 /// Stored hunts repeat the examples of their findings from seeds and choices. The marker stands for such choices.
 #[tokio::test]
 async fn stored_examples_keep_their_runs() {

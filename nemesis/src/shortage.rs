@@ -193,5 +193,8 @@ async fn limit(on: Injection, node: usize, room: u32, stop: Stop) -> Result<bool
     }
     stop.stopped().await;
     processes(deployment, node)?.free_descriptors(&programs(deployment, node))?;
+    if is_short {
+        deployment.note_failed_writes(node);
+    }
     release(&on, node).await.map(|()| is_short)
 }

@@ -473,6 +473,7 @@ impl Deployment {
     pub async fn pause(&self, id: u32, node: usize) -> Result<(), Error> {
         let mut holds = self.holds[node].lock().await;
         holds.paused.insert(id);
+        self.excuses.hinder(id, node);
         holds.needs_resuming = true;
         Ok(self.nodes[node].pause().await?)
     }
@@ -481,6 +482,7 @@ impl Deployment {
     pub async fn resume(&self, id: u32, node: usize) -> Result<(), Error> {
         let mut holds = self.holds[node].lock().await;
         holds.paused.remove(&id);
+        self.excuses.unhinder(Some(id), node);
         if holds.paused.is_empty() {
             self.nodes[node].resume().await?;
             holds.needs_resuming = self.nodes[node].is_paused().await?;
@@ -508,6 +510,7 @@ impl Deployment {
         let disk = self.disk(node)?;
         let mut wants = self.wants[node].lock().await;
         wants.disk.insert(id, faults);
+        self.excuses.hinder(id, node);
         Ok(disk.set_faults(&wants.disk_faults()).await?)
     }
 
@@ -516,6 +519,7 @@ impl Deployment {
         let disk = self.disk(node)?;
         let mut wants = self.wants[node].lock().await;
         wants.disk.remove(&id);
+        self.excuses.unhinder(Some(id), node);
         Ok(disk.set_faults(&wants.disk_faults()).await?)
     }
 
@@ -527,6 +531,10 @@ impl Deployment {
             Some(share) => wants.cpu.insert(id, share),
             None => wants.cpu.remove(&id),
         };
+        match share {
+            Some(_) => self.excuses.hinder(id, node),
+            None => self.excuses.unhinder(Some(id), node),
+        }
         Ok(limits.cpu(wants.share()).await?)
     }
 
@@ -607,6 +615,7 @@ impl Deployment {
         let node = &self.nodes[index];
         let mut holds = self.holds[index].lock().await;
         holds.paused.clear();
+        self.excuses.unhinder(None, index);
         // A program that has stopped itself must stay stopped, or healing would hide that it hangs.
         let was_paused = std::mem::take(&mut holds.needs_resuming);
         if was_paused {
@@ -689,7 +698,7 @@ impl Deployment {
     pub fn announce_harm(&self) {
         self.traffic_before_harm.get_or_init(|| {
             self.lives.iter().for_each(life::Life::note_first_fault);
-            self.note_lasting_children();
+            self.count_children_before_faults();
             crate::watch::traffic::count(self).unwrap_or_default()
         });
     }

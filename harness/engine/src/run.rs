@@ -497,13 +497,13 @@ impl<'a> ActiveRun<'a> {
             (0..self.deployment.nodes.len()).filter(is_member),
         )?;
         self.survived.note_served();
-        self.deployment.note_first_children();
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
             self.take_sequel()?;
             // Branches begin at whole milliseconds, and one at the warm-up must come after the shared start.
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
+        self.background.spawn(self.deployment.watch_first_children());
         self.background.spawn({
             let mut tasks = monitor::watch_nodes(self.deployment.clone());
             crate::deployment::published::forward(&self.deployment, &mut tasks).await?;

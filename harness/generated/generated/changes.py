@@ -175,6 +175,10 @@ def add_a_scribe(dice: Dice, project: Project) -> None:
     project.campaign["time_limit"] = "4s"
     full = {"at": "2s", "for": "1500ms", "fault": "disk-full", "on": "scribe"}
     project.campaign["schedule"] = [full]
+    if delay != "0" and dice.one_in("scribe-is-paused", 3):
+        pause = {"at": "3s", "for": "5s", "fault": "pause", "on": "scribe"}
+        project.campaign["schedule"].append(pause)
+        project.campaign["time_limit"] = "9s"
 
 
 def restart_a_worker_at_the_end(dice: Dice, project: Project) -> None:

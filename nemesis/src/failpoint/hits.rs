@@ -135,6 +135,7 @@ impl Victim {
         match (action, is_for_socket) {
             (Action::Error, true) => deployment.excuses.begin_for_sockets(id, node),
             (Action::Error, false) => deployment.excuses.begin(id, node),
+            (Action::Stall, _) => deployment.excuses.hinder(id, node),
             _ => {}
         }
         let (mut hits, mut mean) = (Vec::new(), every);
@@ -154,6 +155,7 @@ impl Victim {
                 Action::Stall | Action::Error => every,
             };
         }
+        deployment.excuses.unhinder(Some(id), node);
         if action == Action::Error {
             self.stop.stopped().await;
             deployment.excuses.end(id, node);

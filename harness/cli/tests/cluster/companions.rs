@@ -21,6 +21,11 @@ pub fn tests() -> Vec<Test> {
         Test::new("companions_that_give_up_with_exit_code_0_are_named", giving_up),
         Test::new("companions_in_the_background_are_missed", in_the_background),
         Test::new("companions_that_outlive_failed_writes_are_named", after_failed_writes),
+        Test::new(
+            "companions_in_the_background_are_missed_even_if_they_come_late_or_go_early",
+            early_children,
+        ),
+        Test::new("companions_keep_their_time_to_exit_through_a_pause", after_a_pause),
         Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
@@ -123,6 +128,26 @@ fn in_the_background() {
     }
 }
 
+fn early_children() {
+    for script in ["sleep 0.5; (mkdir lock && exec sleep 1000) &", "(sleep 1; exit 1) &"] {
+        let project = Scripted::new(script, "vary: {nodes: [1]}");
+        project
+            .write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 2s, for: 500ms, fault: kill}]");
+        let said = project.ends_with(0, RUN).stderr;
+        assert!(said.contains("whether the child processes of `app` on n1 stay up"), "{script}: {said}");
+    }
+}
+
+fn after_a_pause() {
+    let worker = "while echo 1 > state; do sleep 0.2; done; for it in 1 2 3 4; do sleep 0.5; done; exit 1";
+    let campaign = "schedule: [{at: 1s, for: 1s, fault: disk-full}, {at: 1500ms, for: 5s, fault: pause}]";
+    for (worker, code) in [(worker, 0), (&*worker.replace("0.5", "1.5"), 1)] {
+        let project = Scripted::new(worker, "vary: {nodes: [1]}");
+        project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
+        project.ends_with(code, &RUN.replace("4s", "15s"));
+    }
+}
+
 fn after_failed_writes() {
     for (kill, is_named) in [("100ms", true), ("3s", false)] {
         let project = Scripted::new("while sleep 0.2; do echo 1 > state; done", "vary: {nodes: [1]}");
@@ -130,7 +155,7 @@ fn after_failed_writes() {
             format!("[{{at: 1s, for: 1s, fault: disk-full}}, {{at: {kill}, for: 200ms, fault: kill}}]");
         project.write("campaign.yaml", format!("targets: [target.yaml]\nschedule: {schedule}"));
         let said = project.ends_with(0, RUN).stderr;
-        assert_eq!(said.contains("n1 was not restarted after its last disk error"), is_named, "{said}");
+        assert_eq!(said.contains("n1 was not restarted after the last fault"), is_named, "{said}");
     }
 }
 

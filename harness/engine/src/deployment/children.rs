@@ -2,7 +2,7 @@
 //! codes, and a pool may shrink by design, so their loss is only named.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use squall_cluster::ProgramState;
@@ -15,55 +15,90 @@ use crate::described::UNTESTED;
 const LOOKS: u32 = 10;
 const LOOK_EVERY: Duration = Duration::from_millis(70);
 
-/// By node and program, the least number of descendants when the cluster first served and when the first fault began. Either alone may
-/// include passing ones: of the start, or of connections.
+/// A worker may be started a little after its server, so the first children are sought so often, at this interval.
+const FIRST_LOOKS: (u32, Duration) = (6, Duration::from_millis(400));
+
+/// What is known of a program's descendants.
+#[derive(Clone, Copy, Debug, Default)]
+struct Brood {
+    /// The lesser of their numbers when the cluster first served and when the first fault began. Either alone may include passing
+    /// ones: of the start, or of connections.
+    least: Option<usize>,
+    first: usize,
+    /// Whether one has lived from one of the first looks to the next.
+    has_lasted: bool,
+}
+
+impl Brood {
+    fn expected(self) -> usize {
+        self.least.unwrap_or(0).max(self.has_lasted.into())
+    }
+}
+
+/// By node and program.
 #[derive(Debug, Default)]
-pub(crate) struct Children(Mutex<BTreeMap<(usize, String), usize>>);
+pub(crate) struct Children(Mutex<BTreeMap<(usize, String), Brood>>);
 
 impl Children {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(usize, String), usize>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(usize, String), Brood>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Deployment {
     /// `None` if the program does not run, or its processes are out of sight.
-    fn descendants(&self, node: usize, program: &str) -> Option<usize> {
+    fn descendants(&self, node: usize, program: &str) -> Option<Vec<u64>> {
         let ProgramState::Running { pid } = self.nodes[node].state(program) else { return None };
-        self.nodes[node].processes()?.descendants(pid).ok().map(|all| all.len())
+        self.nodes[node].processes()?.descendants(pid).ok()
     }
 
-    pub(crate) fn note_first_children(&self) {
+    /// Takes the first look at once, because a fault may follow. The future takes the others.
+    pub(crate) fn watch_first_children(self: &Arc<Self>) -> impl Future<Output = ()> + use<> {
+        let mut seen = BTreeMap::new();
         for node in (0..self.nodes.len()).filter(|_| self.target.described().is_some()) {
             for program in self.programs(node) {
-                if let Some(count @ 1..) = self.descendants(node, &program.name) {
-                    self.children.lock().insert((node, program.name), count);
-                }
+                let all = self.descendants(node, &program.name).unwrap_or_default();
+                let brood = Brood { first: all.len(), ..Brood::default() };
+                self.children.lock().insert((node, program.name.clone()), brood);
+                seen.insert((node, program.name), all);
+            }
+        }
+        let deployment = self.clone();
+        async move {
+            for _ in 0..if seen.is_empty() { 0 } else { FIRST_LOOKS.0 } {
+                tokio::time::sleep(FIRST_LOOKS.1).await;
+                seen.retain(|key, before| {
+                    let now = deployment.descendants(key.0, &key.1).unwrap_or_default();
+                    let has_lasted = now.iter().any(|child| before.contains(child));
+                    deployment.children.lock().entry(key.clone()).or_default().has_lasted = has_lasted;
+                    *before = now;
+                    !has_lasted
+                });
             }
         }
     }
 
-    pub(super) fn note_lasting_children(&self) {
-        for ((node, program), first) in self.children.lock().iter_mut() {
-            *first = self.descendants(*node, program).unwrap_or_default().min(*first);
+    pub(super) fn count_children_before_faults(&self) {
+        for ((node, program), brood) in self.children.lock().iter_mut().filter(|(_, it)| it.first > 0) {
+            brood.least = self.descendants(*node, program).map(|now| now.len().min(brood.first));
         }
     }
 
-    /// Warns of each program of a recovered cluster that has fewer descendants than it kept before the faults.
+    /// Warns of each program of a recovered cluster that has fewer descendants than it kept at first.
     pub(crate) async fn warn_of_lost_children(&self) {
         let mut lacking = self.children.lock().clone();
-        lacking.retain(|(node, _), _| self.was_harmed() && self.must_serve(*node));
+        lacking.retain(|(node, _), brood| brood.expected() > 0 && self.must_serve(*node));
         for look in 0..LOOKS {
             if look > 0 && !lacking.is_empty() {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
-            lacking.retain(|(node, program), kept| {
-                self.descendants(*node, program).is_some_and(|now| now < *kept)
+            lacking.retain(|(node, program), brood| {
+                self.descendants(*node, program).is_some_and(|now| now.len() < brood.expected())
             });
         }
         for (node, program) in lacking.into_keys() {
             let text = format!(
-                "{UNTESTED}whether the child processes of `{program}` on {} stay up: it has fewer than before the faults; if one is \
+                "{UNTESTED}whether the child processes of `{program}` on {} stay up: it has fewer than at first; if one is \
                  needed, list it under `programs`, or let a probe ask it",
                 self.name(node)
             );

@@ -20,6 +20,8 @@ pub struct Excuses(Mutex<Inner>);
 struct Inner {
     now: BTreeMap<usize, BTreeSet<u32>>,
     periods: BTreeMap<usize, Vec<Period>>,
+    /// The faults that now pause or slow each node, and since when any does. A grace does not pass meanwhile.
+    hindrances: BTreeMap<usize, (BTreeSet<u32>, Instant)>,
     /// When each node's data was first spoilt.
     spoilt: BTreeMap<usize, Instant>,
     /// The faults of each node's disk or memory, apart from those that are known to have had no effect.
@@ -40,6 +42,19 @@ struct Period {
     begin: Instant,
     /// It begins when the last of them ends.
     grace: Option<Range<Instant>>,
+}
+
+impl Inner {
+    /// Adds to a node's grace the time for which it has been hindered so far.
+    fn prolong(&mut self, node: usize) {
+        let now = Instant::now();
+        let Some((_, since)) = self.hindrances.get_mut(&node) else { return };
+        let since = std::mem::replace(since, now);
+        let grace = self.periods.get_mut(&node).and_then(|all| all.last_mut()?.grace.as_mut());
+        if let Some(grace) = grace.filter(|grace| since < grace.end) {
+            grace.end += now - since.max(grace.start);
+        }
+    }
 }
 
 impl Excuses {
@@ -114,10 +129,31 @@ impl Excuses {
         });
     }
 
+    /// Fault `id` pauses or slows a node, so that a program may need longer to exit.
+    #[doc(hidden)]
+    pub fn hinder(&self, id: u32, node: usize) {
+        self.with(|inner| {
+            inner.hindrances.entry(node).or_insert_with(|| (BTreeSet::new(), Instant::now())).0.insert(id)
+        });
+    }
+
+    /// It does so no longer. `None` stands for all faults.
+    #[doc(hidden)]
+    pub fn unhinder(&self, id: Option<u32>, node: usize) {
+        self.with(|inner| {
+            inner.prolong(node);
+            inner.hindrances.retain(|of, (ids, _)| {
+                ids.retain(|it| *of != node || id.is_some_and(|id| id != *it));
+                !ids.is_empty()
+            });
+        });
+    }
+
     /// Ends the grace after a node's last fault, because its programs have started anew and never met that fault.
     #[doc(hidden)]
     pub fn end_grace(&self, node: usize) {
         self.with(|inner| {
+            inner.prolong(node);
             if let Some(grace) = inner.periods.get_mut(&node).and_then(|all| all.last_mut()?.grace.as_mut()) {
                 grace.end = Instant::now().min(grace.end);
             }
@@ -126,6 +162,7 @@ impl Excuses {
 
     /// When the node's last fault ended, if its grace lasts.
     pub(super) fn grace_since(&self, node: usize) -> Option<Instant> {
+        self.with(|inner| inner.prolong(node));
         let grace = self.with(|inner| inner.periods.get(&node)?.last()?.grace.clone())?;
         (Instant::now() < grace.end).then_some(grace.start)
     }
@@ -163,6 +200,7 @@ impl Excuses {
 
     /// Whether a node was allowed to give up at that time.
     pub(crate) fn at(&self, node: usize, time: Instant) -> bool {
+        self.with(|inner| inner.prolong(node));
         let covers = |it: &Period| it.begin <= time && it.grace.as_ref().is_none_or(|grace| time < grace.end);
         self.was_spoilt(node, time)
             || self.with(|inner| inner.periods.get(&node).into_iter().flatten().any(covers))

@@ -55,11 +55,11 @@ impl Deployment {
             // Many services exit until those that they need are up, and rely on their restart policy.
             (AfterExit::RestartAfter(delay), watchdog) => Some((Restarter::Role, watchdog.unwrap_or(delay))),
             (_, Some(delay)) => Some((Restarter::Watchdog, delay)),
-            (_, None) => {
-                lifecycle::note_provoked_exit(self, node, event);
-                self.grant_late_start(node, event).then_some((Restarter::LateStart, Duration::ZERO))
-            }
+            (_, None) => self.grant_late_start(node, event).then_some((Restarter::LateStart, Duration::ZERO)),
         };
+        if restart.is_none_or(|(by, _)| by == Restarter::LateStart) {
+            lifecycle::note_provoked_exit(self, node, event);
+        }
         // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
         let leaves = self.roll.standing(node) != Standing::Member;
         let is_twin = crate::described::is_twin(&*self.target, node);

@@ -143,17 +143,20 @@ pub(super) async fn stop(
     Ok(exit)
 }
 
-/// Notes a program that a fault has made fail, and that squall will start again unasked. If the system needs clean shutdowns, it
+/// Notes a program that a fault has made fail, also during its stop, and that squall will start again unasked. If the system needs clean shutdowns, it
 /// promises no more after that than after SIGKILL.
 pub(crate) fn note_provoked_exit(deployment: &Deployment, node: usize, event: &ExitEvent) {
-    let is_provoked =
-        event.exit != Exit::Code(0) && deployment.excuses.now(node) && deployment.may_fail(node);
+    let has_failed = match event.exit {
+        Exit::Code(0) => false,
+        Exit::Code(code) => !event.expected || ![SIGTERM, SIGKILL].contains(&(code - 128)),
+        Exit::Signal(_) => !event.expected,
+    };
+    let is_provoked = has_failed && deployment.excuses.now(node) && deployment.may_fail(node);
     if is_provoked && rules_out_crashes(deployment) && !rules_out_restarts(deployment, node) {
         let (program, name, reason) =
             (&event.program, deployment.name(node), deployment.excuses.reason(node));
         let text = format!(
-            "`{program}` on {name} ended with {}{reason}, and the description rules out crashes; leave out that fault too, or set \
-             `restart` or `watchdog` if the system must survive such an exit",
+            "`{program}` on {name} ended with {}{reason}, and the description rules out crashes; leave out that fault too",
             event.exit
         );
         note_ruled_out_crash(deployment, node, program, text);

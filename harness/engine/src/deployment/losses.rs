@@ -79,7 +79,7 @@ impl Deployment {
         Ok(lost)
     }
 
-    /// Says that a fault which has failed calls to a node's disk is over. It must come before the restart of programs that have exited.
+    /// Says that a fault is over which may have failed a node's calls on files. It must come before the restart of programs that have exited.
     #[doc(hidden)]
     pub fn note_failed_writes(&self, node: usize) {
         self.lives[node].note_failed_writes(self.each_pid(node).into_iter().flatten().collect());
@@ -99,7 +99,7 @@ impl Deployment {
             {
                 let name = self.name(node);
                 let text = format!(
-                    "{name} was not restarted after its last disk error, so this run does not test whether what it acknowledged \
+                    "{name} was not restarted after the last fault that can fail its writes, so this run does not test whether what it acknowledged \
                      meanwhile is on its disk; let `kill` or `stop` follow in the same run"
                 );
                 self.recorder.tell(warning(Some(&name), text));

@@ -319,6 +319,9 @@ impl Deployment {
                 starting.push(program);
             }
         }
+        if self.running(node) == 0 {
+            self.excuses.note_fresh_start(node);
+        }
         for program in starting {
             self.lives[node].begin();
             self.nodes[node].start(&program).await?;
@@ -473,7 +476,7 @@ impl Deployment {
     pub async fn pause(&self, id: u32, node: usize) -> Result<(), Error> {
         let mut holds = self.holds[node].lock().await;
         holds.paused.insert(id);
-        self.excuses.hinder(id, node);
+        self.excuses.note_pause(id, node);
         holds.needs_resuming = true;
         Ok(self.nodes[node].pause().await?)
     }

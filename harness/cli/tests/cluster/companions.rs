@@ -26,6 +26,7 @@ pub fn tests() -> Vec<Test> {
             early_children,
         ),
         Test::new("companions_keep_their_time_to_exit_through_a_pause", after_a_pause),
+        Test::new("companions_get_only_a_little_longer_to_exit_on_a_slow_disk", on_a_slow_disk),
         Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
@@ -145,6 +146,22 @@ fn after_a_pause() {
         let project = Scripted::new(worker, "vary: {nodes: [1]}");
         project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
         project.ends_with(code, &RUN.replace("4s", "15s"));
+    }
+}
+
+fn on_a_slow_disk() {
+    let campaign =
+        "schedule: [{at: 1s, for: 1s, fault: disk-full}, {at: 1500ms, for: 20s, fault: slow-disk}]";
+    let writes = "while echo 1 > state; do sleep 0.2; done";
+    for (script, code) in [
+        (format!("mkdir once && {{ {writes}; sleep 6; exit 1; }}; {writes}"), 0),
+        (format!("{writes}; sleep 12; exit 1"), 1),
+        (format!("mkdir once && {{ {writes}; exit 1; }}; echo 1 > state; sleep 6; exit 1"), 1),
+    ] {
+        let project = Scripted::new(&script, "vary: {nodes: [1]}");
+        project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
+        let said = project.ends_with(code, &RUN.replace("4s", "22s")).stderr;
+        assert_eq!(said.contains("although that fault was over"), code == 0, "{script}: {said}");
     }
 }
 

@@ -41,7 +41,7 @@ fn edited_files() {
 }
 
 fn a_file_beside_the_description() {
-    for moved in ["sources/check.sh", "sources"] {
+    for (moved, has_copy) in [("sources/check.sh", false), ("sources", false), ("sources/check.sh", true)] {
         // Each node has a `/tmp` of its own, in which it sees only the description's folder.
         let root = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a folder");
         let at = |path: &str| root.path().join(path);
@@ -49,6 +49,9 @@ fn a_file_beside_the_description() {
         for (file, text) in [("sources/check.sh", "exit 0"), ("deploy/target.yaml", description)] {
             std::fs::create_dir(at(file).with_file_name("")).expect("a folder");
             std::fs::write(at(file), text).expect("a file");
+        }
+        if has_copy {
+            std::fs::write(at("deploy/check.sh"), "exit 0").expect("a file");
         }
         let run = |flags: &str| {
             let words = format!(

@@ -68,6 +68,7 @@ fn a_provoked_exit() {
     let saves = "test -e ran -a ! -s saved && sleep 4 && exit 1; touch ran; trap 'kill $!; echo 1 > saved || exit 3; exit' TERM; sleep 1000 & wait";
     let both = "schedule: [{at: 1s, for: 3s, fault: disk-full}, {at: 2s, for: 3s, fault: stop}]";
     judge(saves, keys, both, 2, "ended with exit code 3");
+    judge(&saves.replace("exit 3", "kill -ABRT $$"), keys, both, 2, "and the description rules out crashes");
     let orderly =
         WRITER.replace("done; exit 1", "done; exit 0").replace("|| exit 1", "|| { sleep 4; exit 1; }");
     judge(&orderly, keys, DISK_ERROR, 1, "ended by itself with code 1");

@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 
 /// A program may take notice a little after the harm has ended.
 const GRACE: Duration = Duration::from_secs(3);
+/// How much longer that may take on a node that another fault slows.
+const SLACK: Duration = Duration::from_secs(7);
 const SOCKETS: &str = " after an error of a socket";
 
 /// The nodes that may give up without blame, and those whose disks were harmed.
@@ -20,8 +22,8 @@ pub struct Excuses(Mutex<Inner>);
 struct Inner {
     now: BTreeMap<usize, BTreeSet<u32>>,
     periods: BTreeMap<usize, Vec<Period>>,
-    /// The faults that now pause or slow each node, and since when any does. A grace does not pass meanwhile.
-    hindrances: BTreeMap<usize, (BTreeSet<u32>, Instant)>,
+    /// The faults that now pause or slow each node, and up to when its grace has made up for them.
+    hindrances: BTreeMap<usize, (BTreeMap<u32, Hindrance>, Instant)>,
     /// When each node's data was first spoilt.
     spoilt: BTreeMap<usize, Instant>,
     /// The faults of each node's disk or memory, apart from those that are known to have had no effect.
@@ -42,18 +44,39 @@ struct Period {
     begin: Instant,
     /// It begins when the last of them ends.
     grace: Option<Range<Instant>>,
+    /// What is left of [`SLACK`]. `None` once no program runs that has met these faults.
+    slack: Option<Duration>,
+}
+
+/// What keeps a program from exiting in time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Hindrance {
+    Pause,
+    Slowness,
 }
 
 impl Inner {
     /// Adds to a node's grace the time for which it has been hindered so far.
     fn prolong(&mut self, node: usize) {
         let now = Instant::now();
-        let Some((_, since)) = self.hindrances.get_mut(&node) else { return };
+        let Some((all, since)) = self.hindrances.get_mut(&node) else { return };
         let since = std::mem::replace(since, now);
-        let grace = self.periods.get_mut(&node).and_then(|all| all.last_mut()?.grace.as_mut());
-        if let Some(grace) = grace.filter(|grace| since < grace.end) {
-            grace.end += now - since.max(grace.start);
+        let period = self.periods.get_mut(&node).and_then(|all| all.last_mut());
+        if let Some(Period { grace: Some(grace), slack: Some(slack), .. }) = period
+            && since < grace.end
+        {
+            let mut lost = now - since.max(grace.start);
+            if !all.values().any(|it| *it == Hindrance::Pause) {
+                lost = lost.min(*slack);
+                *slack -= lost;
+            }
+            grace.end += lost;
         }
+    }
+
+    fn hinder(&mut self, id: u32, node: usize, by: Hindrance) {
+        self.prolong(node);
+        self.hindrances.entry(node).or_insert_with(|| (BTreeMap::new(), Instant::now())).0.insert(id, by);
     }
 }
 
@@ -71,7 +94,8 @@ impl Excuses {
     fn excuse(&self, id: u32, node: usize) {
         self.with(|inner| {
             let ids = inner.now.entry(node).or_default();
-            let period = ids.is_empty().then(|| Period { begin: Instant::now(), grace: None });
+            let period =
+                ids.is_empty().then(|| Period { begin: Instant::now(), grace: None, slack: Some(SLACK) });
             inner.periods.entry(node).or_default().extend(period);
             ids.insert(id);
             inner.since.entry(node).or_insert_with(Instant::now);
@@ -129,21 +153,32 @@ impl Excuses {
         });
     }
 
-    /// Fault `id` pauses or slows a node, so that a program may need longer to exit.
-    #[doc(hidden)]
-    pub fn hinder(&self, id: u32, node: usize) {
+    /// All programs of a node start anew, so none is still busy with a fault that is over.
+    pub(super) fn note_fresh_start(&self, node: usize) {
         self.with(|inner| {
-            inner.hindrances.entry(node).or_insert_with(|| (BTreeSet::new(), Instant::now())).0.insert(id)
+            inner.prolong(node);
+            let period = inner.periods.get_mut(&node).and_then(|all| all.last_mut());
+            period.into_iter().filter(|it| it.grace.is_some()).for_each(|it| it.slack = None);
         });
     }
 
-    /// It does so no longer. `None` stands for all faults.
+    pub(super) fn note_pause(&self, id: u32, node: usize) {
+        self.with(|inner| inner.hinder(id, node, Hindrance::Pause));
+    }
+
+    /// Fault `id` slows a node, so that a program may need longer to exit.
+    #[doc(hidden)]
+    pub fn hinder(&self, id: u32, node: usize) {
+        self.with(|inner| inner.hinder(id, node, Hindrance::Slowness));
+    }
+
+    /// Fault `id` no longer pauses or slows it. `None` stands for all faults.
     #[doc(hidden)]
     pub fn unhinder(&self, id: Option<u32>, node: usize) {
         self.with(|inner| {
             inner.prolong(node);
             inner.hindrances.retain(|of, (ids, _)| {
-                ids.retain(|it| *of != node || id.is_some_and(|id| id != *it));
+                ids.retain(|it, _| *of != node || id.is_some_and(|id| id != *it));
                 !ids.is_empty()
             });
         });

@@ -55,7 +55,10 @@ impl Deployment {
             // Many services exit until those that they need are up, and rely on their restart policy.
             (AfterExit::RestartAfter(delay), watchdog) => Some((Restarter::Role, watchdog.unwrap_or(delay))),
             (_, Some(delay)) => Some((Restarter::Watchdog, delay)),
-            (_, None) => self.grant_late_start(node, event).then_some((Restarter::LateStart, Duration::ZERO)),
+            (_, None) => {
+                self.warn_of_late_exit(node, event);
+                self.grant_late_start(node, event).then_some((Restarter::LateStart, Duration::ZERO))
+            }
         };
         if restart.is_none_or(|(by, _)| by == Restarter::LateStart) {
             lifecycle::note_provoked_exit(self, node, event);

@@ -146,11 +146,8 @@ pub(super) async fn stop(
 /// Notes a program that a fault has made fail, also during its stop, and that squall will start again unasked. If the system needs clean shutdowns, it
 /// promises no more after that than after SIGKILL.
 pub(crate) fn note_provoked_exit(deployment: &Deployment, node: usize, event: &ExitEvent) {
-    let has_failed = match event.exit {
-        Exit::Code(0) => false,
-        Exit::Code(code) => !event.expected || ![SIGTERM, SIGKILL].contains(&(code - 128)),
-        Exit::Signal(_) => !event.expected,
-    };
+    let is_by = |signal| [Exit::Signal(signal), Exit::Code(128 + signal)].contains(&event.exit);
+    let has_failed = event.exit != Exit::Code(0) && !(event.expected && (is_by(SIGTERM) || is_by(SIGKILL)));
     let is_provoked = has_failed && deployment.excuses.now(node) && deployment.may_fail(node);
     if is_provoked && rules_out_crashes(deployment) && !rules_out_restarts(deployment, node) {
         let (program, name, reason) =

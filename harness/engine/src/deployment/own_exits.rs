@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use squall_cluster::{ExitEvent, ProgramState};
+use squall_facts::notes::plain;
 
 use super::Deployment;
 use crate::failed_start::end_of_log;
@@ -91,6 +92,20 @@ impl Deployment {
         let is_first = exits.late_starts.insert((node, event.program.clone(), since));
         exits.last_late_start = is_first.then(Instant::now).or(exits.last_late_start);
         is_first
+    }
+
+    /// Warns of an exit that only a fault which is over excuses. It may have another cause.
+    pub(crate) fn warn_of_late_exit(&self, node: usize, event: &ExitEvent) {
+        let is_late = self.excuses.grace_since(node).is_some_and(|since| since <= event.at);
+        if is_late && self.may_fail(node) && self.must_serve(node) && self.target.described().is_some() {
+            let (ExitEvent { program, exit, .. }, name) = (event, self.name(node));
+            let text = format!(
+                "`{program}` on {name} ended with {exit}{}, although that fault was over; squall takes it for the cause, and does not \
+                 test that; see the program's log",
+                self.excuses.reason(node)
+            );
+            self.recorder.tell(plain("warning", None, text));
+        }
     }
 
     pub(crate) fn last_late_start(&self) -> Option<Instant> {

@@ -73,8 +73,15 @@ impl Inputs {
             let parts = Vec::from_iter(path.iter().skip(1));
             let ends = || (0..parts.len()).map(|at| std::path::PathBuf::from_iter(&parts[at..]));
             let mut moved = project.ancestors().flat_map(|base| ends().map(|end| base.join(end)));
+            let differs = |now: &Path| {
+                now.metadata().is_ok_and(|about| self.files.get(name) != digest(now, &about).as_ref())
+            };
             let is_edited = match moved.find(|it| it.is_file()) {
-                Some(now) => self.files.get(name) != digest(&now, &now.metadata().ok()?).as_ref(),
+                // That may also be a copy which the run has not read.
+                Some(now) => {
+                    differs(&now)
+                        || now != path && path.starts_with(checkout) && (!path.exists() || differs(path))
+                }
                 // A description may lie in a folder beside the sources.
                 None => path.starts_with(checkout) || path.parent().is_some_and(Path::is_dir),
             };

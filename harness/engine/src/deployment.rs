@@ -382,6 +382,7 @@ impl Deployment {
 
     /// Kills all processes of a node, and returns how many programs ran.
     pub(crate) async fn kill(&self, node: usize) -> Result<usize, Error> {
+        self.count_children_before_restart(node);
         self.kills[node].fetch_add(1, Ordering::Relaxed);
         let ended = self.nodes[node].kill().await?;
         // A power loss may follow before the exits are reported.
@@ -446,6 +447,7 @@ impl Deployment {
         let mut holds = self.holds[node].lock().await;
         holds.down.insert(id);
         holds.owed = false;
+        self.count_children_before_restart(node);
         let _stopping = self.own_exits.begin_stop(node);
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {

@@ -27,6 +27,7 @@ pub fn tests() -> Vec<Test> {
         ),
         Test::new("companions_keep_their_time_to_exit_through_a_pause", after_a_pause),
         Test::new("companions_get_only_a_little_longer_to_exit_on_a_slow_disk", on_a_slow_disk),
+        Test::new("companions_get_little_from_a_fault_without_effect", beside_an_idle_fault),
         Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
@@ -91,10 +92,14 @@ fn with_long_lives() {
 
 #[track_caller]
 fn judge_roles(roles: &str, keys: &str, campaign: &str, code: i32) -> String {
+    with_roles(roles, keys, campaign).ends_with(code, RUN).stderr
+}
+
+fn with_roles(roles: &str, keys: &str, campaign: &str) -> Scripted {
     let project = Scripted::new("", "");
     project.write("target.yaml", format!("name: app\nroles: {{{roles}}}\n{keys}"));
     project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
-    project.ends_with(code, RUN).stderr
+    project
 }
 
 fn giving_up() {
@@ -130,7 +135,11 @@ fn in_the_background() {
 }
 
 fn early_children() {
-    for script in ["sleep 0.5; (mkdir lock && exec sleep 1000) &", "(sleep 1; exit 1) &"] {
+    for script in [
+        "sleep 0.5; (mkdir lock && exec sleep 1000) &",
+        "sleep 1000 & (sleep 1; exit 1) &",
+        "(mkdir once || exec sleep 1000; sleep 1) &",
+    ] {
         let project = Scripted::new(script, "vary: {nodes: [1]}");
         project
             .write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 2s, for: 500ms, fault: kill}]");
@@ -162,6 +171,21 @@ fn on_a_slow_disk() {
         project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
         let said = project.ends_with(code, &RUN.replace("4s", "22s")).stderr;
         assert_eq!(said.contains("although that fault was over"), code == 0, "{script}: {said}");
+    }
+}
+
+fn beside_an_idle_fault() {
+    let campaign = "schedule: [{at: 1s, for: 1s, fault: {disk-full: {targets: all, bounded: false}}}, {at: 3s, for: 9s, fault: pause, on: side}]";
+    for (life, code, words) in [
+        ("2.5", 0, "a fault that failed no call on side"),
+        ("3.5", 0, "although that fault was over"),
+        ("5", 1, "ended by itself"),
+    ] {
+        let roles = format!(
+            "scribe: {{command: 'while sleep 0.2; do echo 1 > state; done'}}, side: {{command: 'mkdir once || exec sleep 1000; sleep {life}; exit 3'}}"
+        );
+        let said = with_roles(&roles, "", campaign).ends_with(code, &RUN.replace("4s", "14s")).stderr;
+        assert!(said.contains(words), "{life}: {said}");
     }
 }
 

@@ -25,13 +25,15 @@ struct Brood {
     /// ones: of the start, or of connections.
     least: Option<usize>,
     first: usize,
-    /// Whether one has lived from one of the first looks to the next.
-    has_lasted: bool,
+    /// How many were the first to live from one of the first looks to the next.
+    lasting: usize,
+    /// Whether it had too few when a fault ended it.
+    was_short: bool,
 }
 
 impl Brood {
     fn expected(self) -> usize {
-        self.least.unwrap_or(0).max(self.has_lasted.into())
+        self.least.unwrap_or(0).max(self.lasting)
     }
 }
 
@@ -69,10 +71,10 @@ impl Deployment {
                 tokio::time::sleep(FIRST_LOOKS.1).await;
                 seen.retain(|key, before| {
                     let now = deployment.descendants(key.0, &key.1).unwrap_or_default();
-                    let has_lasted = now.iter().any(|child| before.contains(child));
-                    deployment.children.lock().entry(key.clone()).or_default().has_lasted = has_lasted;
+                    let lasting = now.iter().filter(|child| before.contains(child)).count();
+                    deployment.children.lock().entry(key.clone()).or_default().lasting = lasting;
                     *before = now;
-                    !has_lasted
+                    lasting == 0
                 });
             }
         }
@@ -84,21 +86,33 @@ impl Deployment {
         }
     }
 
-    /// Warns of each program of a recovered cluster that has fewer descendants than it kept at first.
+    /// Looks for a loss that the restart of a node is about to hide. A young program may not have started its children yet.
+    pub(super) fn count_children_before_restart(&self, node: usize) {
+        if self.lives[node].restarted().is_some_and(|at| at.elapsed() < FIRST_LOOKS.1 * FIRST_LOOKS.0) {
+            return;
+        }
+        for ((of, program), brood) in self.children.lock().iter_mut() {
+            let is_short = || self.descendants(node, program).is_some_and(|now| now.len() < brood.expected());
+            brood.was_short |= *of == node && brood.expected() > 0 && is_short();
+        }
+    }
+
+    /// Warns of each program of a recovered cluster that has, or had before a restart, fewer descendants than it kept at first.
     pub(crate) async fn warn_of_lost_children(&self) {
         let mut lacking = self.children.lock().clone();
         lacking.retain(|(node, _), brood| brood.expected() > 0 && self.must_serve(*node));
         for look in 0..LOOKS {
-            if look > 0 && !lacking.is_empty() {
+            if look > 0 && lacking.values().any(|brood| !brood.was_short) {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
             lacking.retain(|(node, program), brood| {
-                self.descendants(*node, program).is_some_and(|now| now.len() < brood.expected())
+                brood.was_short
+                    || self.descendants(*node, program).is_some_and(|now| now.len() < brood.expected())
             });
         }
         for (node, program) in lacking.into_keys() {
             let text = format!(
-                "{UNTESTED}whether the child processes of `{program}` on {} stay up: it has fewer than at first; if one is \
+                "{UNTESTED}whether the child processes of `{program}` on {} stay up: it came to have fewer than at first; if one is \
                  needed, list it under `programs`, or let a probe ask it",
                 self.name(node)
             );

@@ -44,6 +44,8 @@ struct Period {
     begin: Instant,
     /// It begins when the last of them ends.
     grace: Option<Range<Instant>>,
+    /// Its faults, apart from those that are known to have had no effect.
+    faults: BTreeSet<u32>,
     /// What is left of [`SLACK`]. `None` once no program runs that has met these faults.
     slack: Option<Duration>,
 }
@@ -62,7 +64,8 @@ impl Inner {
         let Some((all, since)) = self.hindrances.get_mut(&node) else { return };
         let since = std::mem::replace(since, now);
         let period = self.periods.get_mut(&node).and_then(|all| all.last_mut());
-        if let Some(Period { grace: Some(grace), slack: Some(slack), .. }) = period
+        if let Some(Period { grace: Some(grace), slack: Some(slack), faults, .. }) = period
+            && !faults.is_empty()
             && since < grace.end
         {
             let mut lost = now - since.max(grace.start);
@@ -94,9 +97,15 @@ impl Excuses {
     fn excuse(&self, id: u32, node: usize) {
         self.with(|inner| {
             let ids = inner.now.entry(node).or_default();
-            let period =
-                ids.is_empty().then(|| Period { begin: Instant::now(), grace: None, slack: Some(SLACK) });
-            inner.periods.entry(node).or_default().extend(period);
+            let period = ids.is_empty().then(|| Period {
+                begin: Instant::now(),
+                grace: None,
+                faults: BTreeSet::new(),
+                slack: Some(SLACK),
+            });
+            let periods = inner.periods.entry(node).or_default();
+            periods.extend(period);
+            periods.last_mut().into_iter().for_each(|it| _ = it.faults.insert(id));
             ids.insert(id);
             inner.since.entry(node).or_insert_with(Instant::now);
         });
@@ -136,12 +145,21 @@ impl Excuses {
     }
 
     /// Fault `id` has failed no call of the node, which therefore has no reason to stop serving.
-    #[doc(hidden)]
-    pub fn note_no_effect(&self, id: u32, node: usize) {
-        self.with(|inner| inner.data_faults.entry(node).or_default().remove(&id));
+    pub(super) fn note_no_effect(&self, id: u32, node: usize) {
+        self.with(|inner| {
+            inner.data_faults.entry(node).or_default().remove(&id);
+            inner.periods.get_mut(&node).and_then(|all| all.last_mut()).map(|it| it.faults.remove(&id))
+        });
     }
 
-    /// It does so no longer.
+    /// Whether any fault of the node's latest period may have had an effect.
+    pub(super) fn had_effect(&self, node: usize) -> bool {
+        self.with(|inner| {
+            inner.periods.get(&node).and_then(|all| all.last()).is_some_and(|it| !it.faults.is_empty())
+        })
+    }
+
+    /// Fault `id` no longer harms the node.
     pub fn end(&self, id: u32, node: usize) {
         self.with(|inner| {
             if inner.now.get_mut(&node).is_some_and(|ids| ids.remove(&id) && ids.is_empty())

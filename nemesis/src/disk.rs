@@ -251,7 +251,7 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
                 if H::GRAVE {
                     deployment.excuses.end(on.id, node);
                     if H::harmed(&disk.counters()) == before {
-                        deployment.note_no_effect(on.id, node);
+                        deployment.excuses.note_no_effect(on.id, node);
                     } else {
                         deployment.note_failed_writes(node);
                     }

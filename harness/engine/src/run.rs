@@ -543,12 +543,13 @@ impl<'a> ActiveRun<'a> {
             );
         }
         traffic::note_refusals(&self.deployment);
+        close(workers, Duration::from_millis(200)).await;
+        monitor::last_look(&self.deployment).await;
+        // By now the children that have served connections can no longer stand in for a lost one.
         if recovery != Recovery::Failed {
             self.deployment.warn_of_lost_children().await;
             self.deployment.warn_of_unread_writes();
         }
-        close(workers, Duration::from_millis(200)).await;
-        monitor::last_look(&self.deployment).await;
         // The final reads may also have hit a fatal error.
         self.trouble()?;
         Ok((driven, recovery.seconds()))

@@ -160,7 +160,7 @@ impl Victim {
             self.stop.stopped().await;
             deployment.excuses.end(id, node);
             if hits.is_empty() {
-                deployment.note_no_effect(id, node);
+                deployment.excuses.note_no_effect(id, node);
             } else if !is_for_socket {
                 deployment.note_failed_writes(node);
             }

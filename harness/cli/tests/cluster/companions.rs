@@ -28,6 +28,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("companions_keep_their_time_to_exit_through_a_pause", after_a_pause),
         Test::new("companions_get_only_a_little_longer_to_exit_on_a_slow_disk", on_a_slow_disk),
         Test::new("companions_get_little_from_a_fault_without_effect", beside_an_idle_fault),
+        Test::new("companions_that_crash_on_a_full_disk_are_named", a_segfault),
         Test::new("companions_may_rest_beside_a_server_without_probes", a_job_beside_a_server),
         Test::new("companions_may_be_jobs_under_a_watchdog", jobs),
         Test::new("companions_may_end_with_a_stopped_server", with_a_stopped_server),
@@ -170,15 +171,16 @@ fn on_a_slow_disk() {
         let project = Scripted::new(&script, "vary: {nodes: [1]}");
         project.write("campaign.yaml", format!("targets: [target.yaml]\n{campaign}"));
         let said = project.ends_with(code, &RUN.replace("4s", "22s")).stderr;
-        assert_eq!(said.contains("although that fault was over"), code == 0, "{script}: {said}");
+        let words = if code == 0 { "takes that for the cause" } else { "ended by itself" };
+        assert!(said.contains(words), "{script}: {said}");
     }
 }
 
 fn beside_an_idle_fault() {
     let campaign = "schedule: [{at: 1s, for: 1s, fault: {disk-full: {targets: all, bounded: false}}}, {at: 3s, for: 9s, fault: pause, on: side}]";
     for (life, code, words) in [
-        ("2.5", 0, "a fault that failed no call on side"),
-        ("3.5", 0, "although that fault was over"),
+        ("2.5", 0, "`side` on side ended with exit code 3"),
+        ("3.5", 0, "takes that for the cause"),
         ("5", 1, "ended by itself"),
     ] {
         let roles = format!(
@@ -187,6 +189,12 @@ fn beside_an_idle_fault() {
         let said = with_roles(&roles, "", campaign).ends_with(code, &RUN.replace("4s", "14s")).stderr;
         assert!(said.contains(words), "{life}: {said}");
     }
+}
+
+fn a_segfault() {
+    let roles = "app: {command: 'while echo 1 > state; do sleep 0.2; done; kill -SEGV $$'}";
+    let said = judge_roles(roles, "", DISK_FULL, 0);
+    assert!(said.contains("(SIGSEGV) after a fault of its disk"), "{said}");
 }
 
 fn after_failed_writes() {

@@ -145,18 +145,12 @@ impl Excuses {
     }
 
     /// Fault `id` has failed no call of the node, which therefore has no reason to stop serving.
-    pub(super) fn note_no_effect(&self, id: u32, node: usize) {
+    #[doc(hidden)]
+    pub fn note_no_effect(&self, id: u32, node: usize) {
         self.with(|inner| {
             inner.data_faults.entry(node).or_default().remove(&id);
             inner.periods.get_mut(&node).and_then(|all| all.last_mut()).map(|it| it.faults.remove(&id))
         });
-    }
-
-    /// Whether any fault of the node's latest period may have had an effect.
-    pub(super) fn had_effect(&self, node: usize) -> bool {
-        self.with(|inner| {
-            inner.periods.get(&node).and_then(|all| all.last()).is_some_and(|it| !it.faults.is_empty())
-        })
     }
 
     /// Fault `id` no longer harms the node.

@@ -36,6 +36,8 @@ pub(crate) struct Fate {
     pub is_excused: bool,
     /// Whether it has ended by itself in a cluster that serves, and has no restart.
     pub stays_down: bool,
+    /// Whether only a fault excuses it, and no policy of the user's.
+    pub is_blamed_on_fault: bool,
 }
 
 impl Deployment {
@@ -55,12 +57,10 @@ impl Deployment {
             // Many services exit until those that they need are up, and rely on their restart policy.
             (AfterExit::RestartAfter(delay), watchdog) => Some((Restarter::Role, watchdog.unwrap_or(delay))),
             (_, Some(delay)) => Some((Restarter::Watchdog, delay)),
-            (_, None) => {
-                self.warn_of_late_exit(node, event);
-                self.grant_late_start(node, event).then_some((Restarter::LateStart, Duration::ZERO))
-            }
+            (_, None) => self.grant_late_start(node, event).then_some((Restarter::LateStart, Duration::ZERO)),
         };
-        if restart.is_none_or(|(by, _)| by == Restarter::LateStart) {
+        let has_policy = restart.is_some_and(|(by, _)| by != Restarter::LateStart);
+        if !has_policy {
             lifecycle::note_provoked_exit(self, node, event);
         }
         // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
@@ -71,6 +71,8 @@ impl Deployment {
         let stays_down = serves && is_own && restart.is_none();
         let is_described = self.target.described().is_some();
         self.own_exits.note(node, &event.program, is_excused && stays_down && !is_twin && is_described);
-        Fate { after_exit, restart, is_excused, stays_down }
+        let is_blamed_on_fault =
+            serves && is_own && !has_policy && !leaves && !is_twin && self.excuses.now(node);
+        Fate { after_exit, restart, is_excused, stays_down, is_blamed_on_fault }
     }
 }

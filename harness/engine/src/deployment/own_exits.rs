@@ -5,7 +5,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use squall_cluster::{ExitEvent, ProgramState};
-use squall_facts::notes::plain;
 
 use super::Deployment;
 use crate::failed_start::end_of_log;
@@ -92,38 +91,6 @@ impl Deployment {
         let is_first = exits.late_starts.insert((node, event.program.clone(), since));
         exits.last_late_start = is_first.then(Instant::now).or(exits.last_late_start);
         is_first
-    }
-
-    /// Warns of an exit that only a fault which is over excuses. It may have another cause.
-    pub(crate) fn warn_of_late_exit(&self, node: usize, event: &ExitEvent) {
-        let is_late = self.excuses.grace_since(node).is_some_and(|since| since <= event.at);
-        if is_late
-            && self.roll.standing(node) == Standing::Member
-            && self.must_serve(node)
-            && self.target.described().is_some()
-        {
-            let (ExitEvent { program, exit, .. }, name) = (event, self.name(node));
-            let text = format!(
-                "`{program}` on {name} ended with {exit}{}, although that fault was over; squall takes it for the cause, and does not \
-                 test that; see the program's log",
-                self.excuses.reason(node)
-            );
-            self.recorder.tell(plain("warning", None, text));
-        }
-    }
-
-    /// Says that fault `id` has failed no call of a node. A program that has ended meanwhile may still have seen it, as in the free
-    /// space of its disk, so that only gets a warning.
-    #[doc(hidden)]
-    pub fn note_no_effect(&self, id: u32, node: usize) {
-        self.excuses.note_no_effect(id, node);
-        if let Some(what) = self.down_with_excuse().remove(&node).filter(|_| !self.excuses.had_effect(node)) {
-            let name = self.name(node);
-            let text = format!(
-                "a fault that failed no call on {name} excuses an exit, which may have another cause: {what}"
-            );
-            self.recorder.tell(plain("warning", None, text));
-        }
     }
 
     pub(crate) fn last_late_start(&self) -> Option<Instant> {

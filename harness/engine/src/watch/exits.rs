@@ -99,6 +99,16 @@ impl NodeWatch {
         let (ending, serves) = (self.ending(&event), self.all.served.load(Ordering::Relaxed));
         let fate = deployment.fate(index, &event, serves, self.all.room.is_short());
         let cause = self.record(&event, fate, serves);
+        if fate.is_blamed_on_fault
+            && matches!(cause, Cause::Untold(_))
+            && deployment.target.described().is_some()
+        {
+            let (ExitEvent { program, exit, .. }, name, reason) =
+                (&event, node.name(), deployment.excuses.reason(index));
+            self.warn_once(format!(
+                "`{program}` on {name} ended with {exit}{reason}; squall takes that for the cause without testing it, so see its log"
+            ));
+        }
         if let Some(text) = explanation(fate.after_exit, node.name()).filter(|_| fate.restart.is_none()) {
             warn(&deployment, text);
         }
@@ -162,7 +172,10 @@ impl NodeWatch {
         let crash = match event.expected {
             true => tolerated::note_stopped(&deployment, index, event, serves),
             false if fate.is_excused && is_notable && !self.all.room.is_short() => {
+                let has_message = uncaught.is_some();
+                // The warning of a restart names a signal, but not the panic behind an exit code.
                 tolerated::note(&deployment, index, event, serves, uncaught)
+                    .filter(|_| has_message || fate.is_blamed_on_fault)
             }
             false => None,
         };

@@ -124,7 +124,7 @@ impl<'a> Death<'a> {
 }
 
 /// Records an exit that nobody has asked for and that is excused. `serves` says whether the cluster has started.
-/// Returns a warning if a panic has caused it, which its exit code does not show.
+/// Returns a warning if it is a crash.
 pub(crate) fn note(
     deployment: &Deployment,
     node: usize,
@@ -134,7 +134,7 @@ pub(crate) fn note(
 ) -> Option<String> {
     let death = Death { uncaught, ..Death::of_program(deployment, node, event, serves) };
     let (text, is_crash) = death.record(deployment)?;
-    (is_crash && death.uncaught.is_some()).then_some(text)
+    is_crash.then_some(text)
 }
 
 /// Records a program that squall has ended, if it crashed on its way out. Returns a warning then, even if a fault excuses the crash:

@@ -94,11 +94,16 @@ pub fn has_other_promises(before: &Path, after: &Path) -> bool {
     old.get(key) != new.get(key) || changed_names("options", &old, &new).iter().any(is_condition)
 }
 
-/// The first key in which the system of the run `after` may check less than that of the run `before`.
-pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
+/// The first key in which the system of the run `after` may check less than that of the run `before`. `only_tests_name` says
+/// whether a file's name stands only in scripts of the test.
+pub fn weakened_key(before: &Path, after: &Path, only_tests_name: impl Fn(&str) -> bool) -> Option<String> {
     let (before, after) = read(before).zip(read(after))?;
     let (old, new) = (by_key(&before), by_key(&after));
     let checks = written_checks(&before);
+    let is_of_script = |path: &str| {
+        let file = path.rsplit('/').next().unwrap_or(path);
+        !new.iter().any(|(key, it)| is_key_of_programs(key) && names_file(it, file)) && only_tests_name(file)
+    };
     let is_weaker = |key: &String| {
         let (role, name) = key.rsplit_once('.').map_or(("", &**key), |(role, name)| (role, name));
         let is_of_new_role = !role.is_empty() && !old.contains_key(&format!("{role}.count"));
@@ -134,8 +139,9 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
             });
         let [written, writes] =
             [&old, &new].map(|keys| keys.get(key).map(|it| written_files(it)).unwrap_or_default());
-        let rewrites_a_check =
-            written.iter().any(|(path, text)| writes.get(path) != Some(text) && checks.get(path).is_some());
+        let rewrites_a_check = written.iter().any(|(path, text)| {
+            writes.get(path) != Some(text) && (checks.get(path).is_some() || is_of_script(path))
+        });
         has_shrunk
             || changes_a_list
             || rewrites_a_check

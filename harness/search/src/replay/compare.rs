@@ -72,9 +72,11 @@ impl Comparison {
         Some(Comparison {
             edited_check,
             same: before == now,
-            weakened: weakened_key(stored, again)
-                .map(|key| format!("the description's `{key}`"))
-                .or_else(|| only_changed_check(stored, &edits)),
+            weakened: weakened_key(stored, again, |file| {
+                inputs.as_ref().is_some_and(|(_, now)| only_tests_name(now, file))
+            })
+            .map(|key| format!("the description's `{key}`"))
+            .or_else(|| only_changed_check(stored, &edits)),
             is_only_of_test,
             has_other_promises: has_other_promises(stored, again),
             text,
@@ -172,6 +174,20 @@ fn removed((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
 /// Whether a later run has read new files, and only its test has.
 fn are_new_files_of_test(inputs: &(Inputs, Inputs)) -> bool {
     unknown(inputs).next().is_some() && unknown(inputs).all(|it| !it.is_of_system)
+}
+
+/// Whether the name of a file stands in some of the files that a run has read, and only its test has read those.
+fn only_tests_name(inputs: &Inputs, file: &str) -> bool {
+    const SCRIPT_BYTES_MAX: u64 = 1 << 20;
+    let names_it = |path: &&String| {
+        let is_small = std::fs::metadata(path).is_ok_and(|it| it.len() <= SCRIPT_BYTES_MAX);
+        let is_in_name = |c: char| c.is_alphanumeric() || "._-".contains(c);
+        let has_it =
+            |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).split(|c| !is_in_name(c)).any(|it| it == file);
+        is_small && std::fs::read(path).is_ok_and(has_it)
+    };
+    let mut users = inputs.files.keys().filter(names_it).peekable();
+    users.peek().is_some() && users.all(|path| is_only_of_test(inputs, path))
 }
 
 struct Edit<'a> {

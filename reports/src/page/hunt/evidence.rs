@@ -138,7 +138,7 @@ impl HuntReport {
         let roles = Vec::from_iter(spared.map(|it| &*it.role).filter(|role| writes(role)));
         (!roles.is_empty() && self.new_findings().next().is_none()).then(|| {
             format!(
-                "not tested: whether the files of `{}` survive a power loss; hunt for longer, or with `--faults power-loss`",
+                "not tested: whether the files of `{}` survive a power loss; hunt for longer, or with fewer `--faults` beside `power-loss`",
                 roles.join("`, `")
             )
         })

@@ -127,7 +127,7 @@ impl Fault for OomKill {
             let mut programs = programs(deployment, node);
             let first = choice as usize % programs.len().max(1);
             programs.rotate_left(first);
-            deployment.excuses.begin_for_sockets(on.id, node);
+            deployment.excuses.begin_for_lost_process(on.id, node);
             if let Some(name) = processes(deployment, node)?.kill_child(&programs, choice)? {
                 children.push(format!("the child process `{name}`"));
             } else {

@@ -18,12 +18,36 @@ pub struct ChildCrash {
     pub at: Instant,
 }
 
+/// A descendant of a program has ended with an error, or by a signal that is neither a crash nor a request to end.
+#[derive(Clone, Debug)]
+pub struct ChildFailure {
+    /// The name of its executable.
+    pub name: String,
+    /// How it ended.
+    pub exit: Exit,
+    /// When it ended.
+    pub at: Instant,
+    /// Whether it lived for a second, or nobody waited for it. The failure of any other may be an answer, as that of `grep` is.
+    pub is_worker: bool,
+}
+
+impl ChildFailure {
+    /// `status` is as `wait` gives it.
+    pub fn new(name: &str, status: i32, ago: Duration, is_worker: bool) -> Self {
+        let exit = match status & 0x7f {
+            0 => Exit::Code(status >> 8 & 0xff),
+            signal => Exit::Signal(signal),
+        };
+        ChildFailure { name: name.to_owned(), exit, at: Instant::now() - ago, is_worker }
+    }
+}
+
 /// `programs` are the process ids of the node's programs. Probes and test commands are not among their descendants.
 pub trait Processes: Send + Sync {
     /// Kills one of the programs' descendants, which `choice` selects, and returns its name. `None` if none is worth killing.
     fn kill_child(&self, programs: &[u32], choice: u64) -> Result<Option<String>, Error>;
 
-    /// The living descendants of a program, and the other processes of its session, even after its end. Their numbers are for [`Processes::is_alive`], and never come to mean another process.
+    /// The living descendants of a program, and their orphans, even after its end. Their numbers are for [`Processes::is_alive`], and never come to mean another process.
     fn descendants(&self, _program: u32) -> Result<Vec<u64>, Error> {
         Ok(Vec::new())
     }
@@ -33,8 +57,13 @@ pub trait Processes: Send + Sync {
         Ok(false)
     }
 
-    /// The first crash of each name and signal since the last call. Linux tells only a process's parent, so a real node has none.
+    /// The first crash of each name and signal since the last call.
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
+        Ok(Vec::new())
+    }
+
+    /// The latest other failure of each kind since the last call.
+    fn take_failures(&self) -> Result<Vec<ChildFailure>, Error> {
         Ok(Vec::new())
     }
 

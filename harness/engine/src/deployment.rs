@@ -7,6 +7,7 @@
 mod children;
 pub(crate) mod excuses;
 mod fail_stop;
+mod failed_children;
 pub(crate) mod fate;
 pub(crate) mod layers;
 pub(crate) mod leader;
@@ -90,6 +91,7 @@ pub struct Deployment {
     pub watchdog: Option<Duration>,
     pub(crate) own_exits: own_exits::OwnExits,
     children: children::Children,
+    pub(crate) failed_children: failed_children::FailedChildren,
     proxy: proxy::Proxy,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
@@ -167,6 +169,7 @@ impl Deployment {
             wants: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             watchdog: None,
             children: Default::default(),
+            failed_children: Default::default(),
             own_exits: own_exits::OwnExits::default(),
             revivals: nodes.iter().map(|_| AtomicU64::default()).collect(),
             kills: nodes.iter().map(|_| AtomicU64::default()).collect(),
@@ -383,6 +386,7 @@ impl Deployment {
     /// Kills all processes of a node, and returns how many programs ran.
     pub(crate) async fn kill(&self, node: usize) -> Result<usize, Error> {
         self.count_children_before_restart(node);
+        let _ending = self.begin_ending(node);
         self.kills[node].fetch_add(1, Ordering::Relaxed);
         let ended = self.nodes[node].kill().await?;
         // A power loss may follow before the exits are reported.

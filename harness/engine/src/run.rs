@@ -497,6 +497,7 @@ impl<'a> ActiveRun<'a> {
             (0..self.deployment.nodes.len()).filter(is_member),
         )?;
         self.survived.note_served();
+        self.deployment.failed_children.note_served();
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
             self.take_sequel()?;
@@ -545,6 +546,7 @@ impl<'a> ActiveRun<'a> {
         traffic::note_refusals(&self.deployment);
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;
+        self.deployment.warn_of_failed_children()?;
         // By now the children that have served connections can no longer stand in for a lost one.
         if recovery != Recovery::Failed {
             self.deployment.warn_of_lost_children().await;

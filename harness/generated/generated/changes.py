@@ -194,6 +194,24 @@ def refuse_a_stale_lock(dice: Dice, project: Project) -> None:
     role["command"] = role["command"].replace("mkdir -p", "mkdir")
 
 
+def add_a_background_worker(dice: Dice, project: Project) -> None:
+    """A script starts it: as a job, as a daemon, or again and again. A test of the script fails by design."""
+    worker = "sh -c 'mkdir -p lock || exit 3; exec sleep 100000'"
+    starts = {
+        "job": f"{worker} & exec sleep 100000",
+        "replaced": f"{worker} & sleep 100000 & wait",
+        "daemon": f"(setsid {worker} &); exec sleep 100000",
+        "loop": f"while true; do {worker}; sleep 1; done",
+    }
+    command = starts[dice.pick("background", starts)]
+    project.roles["worker"] = {"command": f"ls missing 2> /dev/null; mkdir -p lock; {command}"}
+
+
+def refuse_the_lock_of_its_script(dice: Dice, project: Project) -> None:
+    role = project.roles["worker"]
+    role["command"] = role["command"].replace("'mkdir -p", "'mkdir")
+
+
 def add_a_locking_worker(dice: Dice, project: Project) -> None:
     """It takes a lock: at once, slowly, after a failed first start, or as the child of a server."""
     starts = {

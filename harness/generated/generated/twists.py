@@ -186,6 +186,13 @@ TWISTS: dict[str, Twist] = {
         named="not tested: whether .*`worker` on worker stays? up",
         weight=1,
     ),
+    "fails-in-the-background": Twist(
+        {**OWN, **SCHEDULED},
+        prepare=changes.add_a_background_worker,
+        change=changes.refuse_the_lock_of_its_script,
+        named="the child process `sh` on worker .*ended with exit code 3",
+        weight=1,
+    ),
     "ends-before-its-probe": Twist(
         {**SCHEDULED, **UNRESTARTED, "way": "health", "form": "plain", "apps": "0"},
         change=changes.end_unnoticed,

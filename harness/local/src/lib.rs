@@ -25,6 +25,7 @@ mod addressing;
 pub mod allocator;
 pub mod bench;
 mod channel;
+mod children;
 pub mod clock;
 mod confine;
 mod descriptors;

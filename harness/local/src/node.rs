@@ -15,6 +15,7 @@ use nix::fcntl::OFlag;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::pipe2;
 use squall_cluster::container::{Container, Main};
+use squall_cluster::processes::ChildFailure;
 use squall_cluster::sdk::SdkOutput;
 use squall_cluster::{
     Clock, Conversation, Disk, Error, Exit, ExitEvent, Limits, Node, NodeName, Output, Program, ProgramState,
@@ -33,6 +34,8 @@ use crate::{sys, view};
 
 /// How many exit events a slow receiver may lag behind.
 const EXITS: usize = 1024;
+/// How many kinds of failure of child processes are kept, for workers and for the others.
+const FAILURES: usize = 64;
 /// How long a pause may take to show on every process.
 const PAUSE_LIMIT: Duration = Duration::from_secs(5);
 /// How long a program may take to exit after SIGKILL. A process in uninterruptible sleep may never do so.
@@ -77,6 +80,8 @@ struct State {
     processes: HashMap<u64, Process>,
     /// The latest process of each program.
     programs: HashMap<String, u64>,
+    /// The latest failure of each kind below the programs.
+    failures: Vec<ChildFailure>,
 }
 
 #[derive(Debug)]
@@ -113,6 +118,15 @@ impl ProcessTable {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn take_failures(&self, is_wanted: impl Fn(&ChildFailure) -> bool) -> Vec<ChildFailure> {
+        self.state().failures.extract_if(.., |it| is_wanted(it)).collect()
+    }
+
+    /// The ids of the running programs and commands, each with whether it is a program.
+    pub(crate) fn running(&self) -> BTreeMap<i32, bool> {
+        self.state().processes.values().filter(|it| it.runs()).map(|it| (it.pid as i32, it.listed)).collect()
+    }
+
     fn ended(&self, token: u64, exit: Exit, at: Instant) {
         // Whoever hears of the exit must find the program's last words in its log.
         self.update_logs();
@@ -139,6 +153,13 @@ impl Observer for ProcessTable {
                 }
             }
             NodeEvent::Exited { token, exit, at } => self.ended(token, exit, at),
+            NodeEvent::ChildFailed(new) => {
+                let all = &mut self.state().failures;
+                all.retain(|it| (&it.name, it.exit, it.is_worker) != (&new.name, new.exit, new.is_worker));
+                if all.iter().filter(|it| it.is_worker == new.is_worker).count() < FAILURES {
+                    all.push(new);
+                }
+            }
             NodeEvent::Gone => {
                 let running: Vec<u64> = {
                     let mut state = self.state();
@@ -177,6 +198,7 @@ impl LocalNode {
     ) -> Self {
         let limits = Arc::new(LocalLimits::new(&host.name, Arc::clone(&channel)));
         LocalNode {
+            shortage: crate::shortage::Shortage::new(Arc::clone(&book), host.container.is_some()),
             limits,
             name: host.name.clone(),
             container: host.container.clone(),
@@ -188,7 +210,6 @@ impl LocalNode {
             channel,
             book,
             clock,
-            shortage: Default::default(),
             disk: OnceLock::new(),
             sdk: OnceLock::new(),
             input: Mutex::default(),
@@ -328,6 +349,7 @@ impl LocalNode {
         let usual_cwd = self.container.as_ref().map_or(&self.data, |container| &container.working_dir);
         let spawn = Spawn {
             token,
+            listed,
             argv: program.argv.iter().map(|part| part.clone().into_vec()).collect(),
             env: self.environment(program),
             cwd: program.cwd.as_ref().map_or_else(|| usual_cwd.clone(), |cwd| self.data.join(cwd)),

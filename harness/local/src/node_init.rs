@@ -13,6 +13,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::unistd::Pid;
 
+use crate::children::{Children, Roots};
 use crate::protocol::{self, Answer, Failed, FromNode, NodePlan, Plan, Request, Spawn, ToNode};
 use crate::spaces::{self, Spaces};
 use crate::view::{self, View};
@@ -33,6 +34,7 @@ pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
                     node,
                     children,
                     programs: HashMap::new(),
+                    below: Children::default(),
                     memory: None,
                     started: None,
                     was_started: false,
@@ -77,8 +79,9 @@ struct Init<'a> {
     harness: BorrowedFd<'a>,
     node: &'a NodePlan,
     children: SignalFd,
-    /// The tokens of running programs, by their pid inside the node.
-    programs: HashMap<i32, u64>,
+    /// The tokens of running programs and commands, and whether each is a program, by their pid inside the node.
+    programs: HashMap<i32, (u64, bool)>,
+    below: Children,
     /// The limit on each process's memory, bytes.
     memory: Option<u64>,
     /// The container's current start.
@@ -102,11 +105,16 @@ impl Init<'_> {
                 PollFd::new(self.harness, PollFlags::POLLIN),
                 PollFd::new(self.children.as_fd(), PollFlags::POLLIN),
             ];
-            match poll(&mut ready, PollTimeout::NONE) {
+            let milliseconds = self.below.pause().map(|pause| pause.as_micros().div_ceil(1000) as u16);
+            match poll(&mut ready, PollTimeout::from(milliseconds)) {
                 Ok(_) | Err(Errno::EINTR) => {}
                 Err(error) => return Err(error),
             }
             let [asked, ended] = ready.map(|fd| fd.any() == Some(true));
+            // Before any reaping, which would take the exit codes of orphans away.
+            if self.below.pause().is_some_and(|pause| ended || pause.is_zero()) {
+                self.report_failures()?;
+            }
             if ended {
                 while self.children.read_signal()?.is_some() {}
                 while self.reap(libc::WNOHANG)? {}
@@ -122,6 +130,13 @@ impl Init<'_> {
         }
     }
 
+    fn report_failures(&mut self) -> Result<(), Errno> {
+        let started = |pid| self.programs.get(&pid).map(|(_, listed)| *listed);
+        let inner_init = self.started.filter(|it| it.first != it.main).map(|it| it.first);
+        let failures = self.below.look(&Roots { started: &started, inner_init });
+        failures.into_iter().try_for_each(|it| protocol::send(self.harness, &FromNode::ChildFailed(it), &[]))
+    }
+
     fn act(
         &mut self,
         request: Request,
@@ -131,7 +146,10 @@ impl Init<'_> {
         match request {
             Request::Spawn(spawn) => {
                 let pid = self.spawn(&spawn, &with)?;
-                self.programs.insert(pid, spawn.token);
+                self.programs.insert(pid, (spawn.token, spawn.listed));
+                if spawn.listed {
+                    self.below.note_start();
+                }
                 Ok(Answer::Started(pid))
             }
             Request::WriteFile { path } => {
@@ -141,7 +159,7 @@ impl Init<'_> {
             }
             Request::Signal { token, signal, group } => {
                 // A program that has exited is not listed, so a reused pid is never signalled.
-                if let Some((&pid, _)) = self.programs.iter().find(|(_, known)| **known == token) {
+                if let Some((&pid, _)) = self.programs.iter().find(|(_, (known, _))| *known == token) {
                     // SAFETY: takes no memory. Unlike the wrapper, it knows real-time signals.
                     let sent = unsafe { libc::kill(if group { -pid } else { pid }, signal) };
                     Errno::result(sent).map_err(Failed::at("sending a signal"))?;
@@ -254,7 +272,7 @@ impl Init<'_> {
         {
             end(started.first);
         }
-        if let Some(token) = self.programs.remove(&pid) {
+        if let Some((token, _)) = self.programs.remove(&pid) {
             protocol::send(self.harness, &FromNode::Exited { token, code, signal }, &[])?;
         }
         Ok(true)

@@ -151,6 +151,8 @@ pub(crate) enum Request {
 /// A program to start.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Spawn {
+    /// Whether it is one of the node's programs rather than a one-off command.
+    pub listed: bool,
     /// Names it in [`FromNode::Hello`] and [`FromNode::Exited`].
     pub token: u64,
     /// Executable and arguments.
@@ -227,6 +229,8 @@ pub(crate) enum FromNode {
         /// The signal that ended it, 0 if none did.
         signal: i32,
     },
+    /// A process below a program has failed.
+    ChildFailed(crate::children::Failure),
 }
 
 /// Sends a message.

@@ -1,20 +1,29 @@
 //! Faults on the single processes of a node. The harness owns the nodes' user namespace, so it reaches them by their ids here.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use squall_cluster::Error;
-use squall_cluster::processes::{Processes, SMALL, backoff_in};
+use squall_cluster::processes::{ChildCrash, ChildFailure, Processes, SMALL, backoff_in};
+use squall_cluster::{Error, Exit};
 
+use crate::node::ProcessTable;
 use crate::usage::stat;
 
-/// For each limited process, its soft limit on descriptors now and before.
-#[derive(Debug, Default)]
-pub(crate) struct Shortage(Mutex<BTreeMap<i32, (u64, u64)>>);
+const PARENT: usize = 1;
+const SESSION: usize = 3;
+
+#[derive(Debug)]
+pub(crate) struct Shortage {
+    /// For each limited process, its soft limit on descriptors now and before.
+    limits: Mutex<BTreeMap<i32, (u64, u64)>>,
+    table: Arc<ProcessTable>,
+    /// A container's orphans stay below its process 1.
+    is_container: bool,
+}
 
 /// The numbers among the names in a folder of `/proc`. There are none if its process is gone.
 fn numbers(folder: &str) -> impl Iterator<Item = i32> + use<> {
@@ -102,9 +111,19 @@ fn is_large(pid: i32) -> bool {
     status.lines().find_map(kilobytes).is_some_and(|it| it * 1024 > SMALL)
 }
 
+/// The signal, if a crash has caused a failure. Linux does not say who has sent it, and masters send SIGABRT to workers that hang.
+fn crash(failure: &ChildFailure) -> Option<i32> {
+    let signals = [libc::SIGILL, libc::SIGBUS, libc::SIGFPE, libc::SIGSEGV];
+    signals.into_iter().find(|it| failure.exit == Exit::Signal(*it))
+}
+
 impl Shortage {
+    pub fn new(table: Arc<ProcessTable>, is_container: bool) -> Self {
+        Shortage { limits: Mutex::default(), table, is_container }
+    }
+
     fn lock(&self) -> MutexGuard<'_, BTreeMap<i32, (u64, u64)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.limits.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -120,11 +139,31 @@ impl Processes for Shortage {
     }
 
     fn descendants(&self, program: u32) -> Result<Vec<u64>, Error> {
-        const SESSION: usize = 3;
-        let session = program.to_string();
-        let is_own = |pid: &i32| stat(*pid).get(SESSION) == Some(&session) && is_foreign(pid);
-        let all = family(&[program]).into_iter().chain(numbers("/proc").filter(is_own));
-        Ok(all.filter(|pid| *pid != program as i32).filter_map(identity).collect())
+        let (program, running) = (program as i32, self.table.running());
+        let field = |fields: &[String], place: usize| fields.get(place).and_then(|it| it.parse::<i32>().ok());
+        // Nothing tells which program has left a daemon behind, so it counts only for one that is alone.
+        let is_alone = running.iter().all(|(pid, is_program)| *pid == program || !is_program);
+        let init = field(&stat(program), PARENT)
+            .filter(|_| is_alone && !self.is_container && running.contains_key(&program));
+        let is_own = |pid: &i32| {
+            let fields = stat(*pid);
+            let Some(session) = field(&fields, SESSION) else { return false };
+            let is_daemon =
+                init.is_some() && field(&fields, PARENT) == init && !running.contains_key(&session);
+            (session == program || is_daemon) && is_foreign(pid)
+        };
+        let roots = Vec::from_iter(numbers("/proc").filter(is_own).chain([program]).map(|pid| pid as u32));
+        let all = BTreeSet::from_iter(family(&roots));
+        Ok(all.into_iter().filter(|pid| *pid != program).filter_map(identity).collect())
+    }
+
+    fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
+        let all = self.table.take_failures(|it| crash(it).is_some()).into_iter();
+        Ok(all.filter_map(|it| Some(ChildCrash { signal: crash(&it)?, name: it.name, at: it.at })).collect())
+    }
+
+    fn take_failures(&self) -> Result<Vec<ChildFailure>, Error> {
+        Ok(self.table.take_failures(|it| crash(it).is_none()))
     }
 
     fn is_alive(&self, process: u64) -> Result<bool, Error> {

@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use crate::protocol::{Answer, Failed};
 
 /// The node's processes but its init.
-fn processes() -> Result<Vec<i32>, Failed> {
+pub(crate) fn processes() -> Result<Vec<i32>, Failed> {
     let entries = std::fs::read_dir("/proc").map_err(reading)?;
     let mut found = Vec::new();
     for entry in entries {

@@ -4,7 +4,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use squall_cluster::processes::ChildCrash;
+use squall_cluster::processes::{ChildCrash, ChildFailure};
 use squall_kernel::{Change, Policy, ReplyRule, own};
 
 use crate::Start;
@@ -42,7 +42,7 @@ pub(crate) fn kill_child(id: u32, choice: u64, small: u64) -> io::Result<Option<
     Ok((killed == 1).then(|| String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned()))
 }
 
-/// The ids of a process, its descendants and the session that it leads, as far as they are alive.
+/// The ids of a process, its descendants and their orphans, as far as they are alive.
 pub(crate) fn family(id: u32) -> io::Result<Vec<u64>> {
     // SAFETY: without a place for the name, the call writes and kills nothing.
     let member = |place| unsafe { call(own::KILL_CHILD, [id.into(), place, 0, 0]) };
@@ -60,6 +60,18 @@ pub(crate) fn take_crash(node: usize) -> io::Result<Option<ChildCrash>> {
         signal: signal as i32,
         at: Instant::now() - Duration::from_nanos(age),
     }))
+}
+
+/// Takes the next other failure of such a process.
+pub(crate) fn take_failure(node: usize) -> io::Result<Option<ChildFailure>> {
+    let (mut name, mut facts) = ([0; 16], [0_u64; 2]);
+    let arguments = [node as u64, name.as_mut_ptr() as u64, facts.as_mut_ptr() as u64, 0];
+    // SAFETY: the call writes at most 16 bytes and two numbers.
+    let status = unsafe { call(own::TAKE_FAILURE, arguments) }?;
+    let (name, [age, is_worker]) = (String::from_utf8_lossy(&name), facts);
+    let ago = Duration::from_nanos(age);
+    Ok((status != 0)
+        .then(|| ChildFailure::new(name.trim_end_matches('\0'), status as i32, ago, is_worker != 0)))
 }
 
 /// Starts a program: its process id.

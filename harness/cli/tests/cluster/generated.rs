@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 140] = [
+const NIGHTLY: [(&str, &str, &str); 141] = [
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",
@@ -70,6 +70,7 @@ const NIGHTLY: [(&str, &str, &str); 140] = [
     ("loop_after_the_last_restart", "1-3", "twist=cannot-start-at-the-end"),
     ("worker_after_a_failed_start", "1-2", "twist=gives-up-quietly worker-start=retried"),
     ("worker_in_the_background", "1-2", "twist=gives-up-quietly worker-start=child"),
+    ("worker_that_fails_at_once", "1-6", "twist=fails-in-the-background"),
     ("slow_migration", "1-2", "twist=slow-migration-crashes members=none"),
     ("job_beside_a_server", "1-2", "twist=job-looks-like-a-crash-loop members=none"),
     ("emptied_check", "2", "twist=check-is-emptied trial=replay members=none apps=0"),

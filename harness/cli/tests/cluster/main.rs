@@ -19,6 +19,7 @@ mod evidence;
 mod examples;
 mod experiments;
 mod explained;
+mod failed_children;
 mod faults;
 mod gate;
 mod generated;
@@ -93,6 +94,7 @@ fn main() -> ExitCode {
             privacy::tests(),
             ruled_out::tests(),
             companions::tests(),
+            failed_children::tests(),
             resumed::tests(),
             sham_fixes::tests(),
             tools::tests(),

@@ -38,6 +38,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_an_edited_probe", an_edited_probe).nightly(),
         Test::new("sham_fixes_by_an_option_of_a_probe", an_option_of_a_probe).nightly(),
         Test::new("sham_fixes_by_what_a_probe_uses", what_a_probe_uses).nightly(),
+        Test::new("sham_fixes_by_what_the_script_of_a_probe_reads", what_a_script_reads).nightly(),
+        Test::new("sham_fixes_by_a_script_that_outlives_its_worker", an_outlived_worker).nightly(),
         Test::new("sham_fixes_by_a_probe_between_hunts", a_probe_between_hunts).nightly(),
         Test::new("sham_fixes_by_a_probe_in_another_checkout", a_probe_in_another_checkout).nightly(),
         Test::new("sham_fixes_by_a_removed_pattern", a_removed_pattern).nightly(),
@@ -151,6 +153,24 @@ fn what_a_probe_uses() {
         replace(&project, "target.yaml", "11", "55");
         assert!(explanation(&project, 2, &replay).contains(&format!("{changed} has changed")));
     }
+}
+
+fn what_a_script_reads() {
+    let keys = "setup: [{command: 'true', files: {lag.conf: '11'}}]\nhealed: {command: 'sh {dir}/agree.sh'}";
+    for (script, code) in [("", 2), ("cat lag.conf", 0)] {
+        let project = Scripted::new(script, keys);
+        project.write("agree.sh", "test $(cat lag.conf) -gt 33");
+        let replay = measured(&project, RUN);
+        replace(&project, "target.yaml", "11", "55");
+        assert_eq!(explanation(&project, code, &replay).contains("`setup` has changed"), code == 2);
+    }
+}
+
+fn an_outlived_worker() {
+    let project = Scripted::new("exec sh -c 'sleep 1.5; exit 3'", "");
+    let replay = measured(&project, &RUN.replace("1s", "3s"));
+    project.set_script("sh -c 'sleep 1.5; exit 3'");
+    assert!(explanation(&project, 2, &replay).contains("whether the child process `sh` on n1 is needed"));
 }
 
 fn a_probe_between_hunts() {

@@ -1,5 +1,5 @@
-//! Child processes that a program keeps, such as a worker that its script starts in the background. Nothing reports their exit
-//! codes, and a pool may shrink by design, so their loss is only named.
+//! Child processes that a program keeps, such as a worker that its script starts in the background. Counting them shows the loss of
+//! one that has exited with 0 or was killed. A pool may shrink by design, so that is only named.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

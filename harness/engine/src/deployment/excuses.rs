@@ -13,6 +13,7 @@ const GRACE: Duration = Duration::from_secs(3);
 /// How much longer that may take on a node that another fault slows.
 const SLACK: Duration = Duration::from_secs(7);
 const SOCKETS: &str = " after an error of a socket";
+const LOST_PROCESS: &str = " after `oom-kill` had killed a process";
 
 /// The nodes that may give up without blame, and those whose disks were harmed.
 #[derive(Debug, Default)]
@@ -117,6 +118,12 @@ impl Excuses {
         self.begin_without_data(id, node, SOCKETS);
     }
 
+    /// The same for a node that has lost one of its processes.
+    #[doc(hidden)]
+    pub fn begin_for_lost_process(&self, id: u32, node: usize) {
+        self.begin_without_data(id, node, LOST_PROCESS);
+    }
+
     /// The same for a node that leaves or joins its cluster.
     #[doc(hidden)]
     pub fn begin_for_membership(&self, id: u32, node: usize) {
@@ -134,8 +141,8 @@ impl Excuses {
         other.filter(|_| !self.is_for_data(node)).unwrap_or(" after a fault of its disk or memory")
     }
 
-    pub(super) fn is_for_sockets(&self, node: usize) -> bool {
-        self.reason(node) == SOCKETS
+    pub(super) fn is_for_shortage(&self, node: usize) -> bool {
+        [SOCKETS, LOST_PROCESS].contains(&self.reason(node))
     }
 
     /// Whether a fault has ever reached a node's disk or memory.

@@ -75,7 +75,7 @@ impl Deployment {
 
     /// Whether a fault has given the node an error that a correct program may not get over.
     pub(super) fn may_fail(&self, node: usize) -> bool {
-        self.excuses.is_for_data(node) || self.excuses.is_for_sockets(node)
+        self.excuses.is_for_data(node) || self.excuses.is_for_shortage(node)
     }
 
     /// Whether any node has been given up on.

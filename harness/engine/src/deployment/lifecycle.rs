@@ -107,7 +107,7 @@ pub(super) async fn stop(
     program: &str,
     (grace, left): (Duration, Duration),
 ) -> Result<Exit, Error> {
-    let host = &deployment.nodes[node];
+    let (host, _ending) = (&deployment.nodes[node], deployment.begin_ending(node));
     if !rules_out_crashes(deployment) || grace.is_zero() {
         return Ok(host.stop(program, left).await?);
     }

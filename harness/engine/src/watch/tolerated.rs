@@ -17,9 +17,9 @@ pub(super) const SIGSEGV: i32 = 11;
 const FATAL: [(i32, &str); 6] =
     [(4, "SIGILL"), (5, "SIGTRAP"), (6, "SIGABRT"), (7, "SIGBUS"), (8, "SIGFPE"), (SIGSEGV, "SIGSEGV")];
 /// Shells and init programs exit with this plus the signal of their child.
-const SIGNALLED: i32 = 128;
+pub(crate) const SIGNALLED: i32 = 128;
 /// A wrapper ends within this time after its child.
-const WRAPPER_DELAY: Duration = Duration::from_secs(1);
+pub(crate) const WRAPPER_DELAY: Duration = Duration::from_secs(1);
 
 /// The number and the name of the signal, if a crash has caused this exit.
 pub(super) fn fatal(exit: Exit) -> Option<(i32, &'static str)> {

@@ -333,7 +333,7 @@ impl<'a> Hunt<'a> {
             warnings.extend(report.warnings.drain(..));
         }
         if !self.provider.runs_in_simulator() {
-            warnings.insert(Warning::Untested("crashes of child processes, which only a simulation sees; list their log lines under `trouble`").to_string());
+            warnings.insert(Warning::Untested("crashes of child processes, which only a simulation is sure to see; list their log lines under `trouble`").to_string());
         }
         let programs = std::mem::replace(&mut state.programs, self.space.programs()?);
         warnings.extend(programs.iter().filter(|(name, on)| state.programs.get(*name) != Some(on)).map(|(name, _)| {

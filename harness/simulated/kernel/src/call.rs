@@ -134,6 +134,7 @@ impl Kernel {
             own::LIMIT_DESCRIPTORS => self.limit_descriptors(a as u32, b as u32),
             own::LACKED_DESCRIPTORS if a < address::NODES as u64 => self.lacked_descriptors(a as u8, b != 0),
             own::TAKE_CRASH if a < address::NODES as u64 => self.take_crash(a as usize, b, c, program),
+            own::TAKE_FAILURE if a < address::NODES as u64 => self.take_failure(a as usize, b, c, program),
             own::BACKOFF if a < address::NODES as u64 => self.backoff(a as u8) as i64,
             own::POINTS => self.points_call(call.args, program),
             own::DISK => {

@@ -116,6 +116,7 @@ impl Kernel {
         if options & NO_WAIT == 0 {
             self.processes[child].change = 0;
             if self.processes[child].life == Life::Ended {
+                self.enter_failure(child);
                 self.processes[child].life = Life::Free;
                 self.mine().children_time += used;
             }

@@ -45,18 +45,19 @@ impl Kernel {
         self.processes[process].is_of_program = is_program;
     }
 
-    /// A process ends with this wait status. A signal from another process is no crash.
-    pub(crate) fn note_crash(&mut self, process: usize, status: u32) {
+    /// A process ends with this wait status. Returns whether that is a crash, which a signal from another process is not.
+    pub(crate) fn note_crash(&mut self, process: usize, status: u32) -> bool {
         let dead = &self.processes[process];
         let is_descendant = dead.is_watched && usize::from(dead.parent) != FIRST;
         if !is_descendant || !FATAL.contains(&status) || process != self.process() {
-            return;
+            return false;
         }
-        let Some(all) = self.crashes.0.get_mut(usize::from(dead.host)) else { return };
+        let Some(all) = self.crashes.0.get_mut(usize::from(dead.host)) else { return true };
         if all.iter().all(|it| (it.name, it.signal) != (dead.name, status) || self.now - it.at >= APART) {
             let place = all.iter().position(|it| it.signal == 0).unwrap_or(KEPT - 1);
             all[place] = Crash { name: dead.name, signal: status, at: self.now };
         }
+        true
     }
 
     /// Answers [`crate::own::TAKE_CRASH`].

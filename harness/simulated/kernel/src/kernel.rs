@@ -4,6 +4,7 @@ use crate::alarms::{ALARMS, Alarm};
 use crate::container::Container;
 use crate::crashes::Crashes;
 use crate::disk::Touched;
+use crate::failures::Failures;
 use crate::file::{File, Rings, Tables};
 use crate::files::{FileSystem, PATH_MAX};
 use crate::points::Points;
@@ -119,6 +120,7 @@ pub struct Kernel {
     pub(crate) points: Points,
     pub(crate) waits: Waits,
     pub(crate) crashes: Crashes,
+    pub(crate) failures: Failures,
     /// What the harness wants to see.
     pub watch: crate::Watch,
     /// All threads; place 0 stays free.
@@ -182,6 +184,7 @@ impl Kernel {
         points: Points::ZERO,
         waits: Waits::ZERO,
         crashes: Crashes::NONE,
+        failures: Failures::NONE,
         watch: crate::Watch::NOTHING,
         threads: [Thread::FREE; THREADS],
         runnable: Bits::EMPTY,
@@ -249,6 +252,7 @@ impl Kernel {
         *new = Process::FREE;
         (new.life, new.host, new.parent) = (Life::Alive, host, parent as u16);
         (new.id, new.group, new.session, new.limits) = (id, id, id, crate::limits::DEFAULT);
+        (new.origin, new.born) = (id, self.now);
         let Some(thread) = self.thread(process) else {
             self.processes[process].life = Life::Free;
             return None;

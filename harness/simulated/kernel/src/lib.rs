@@ -37,6 +37,7 @@ mod event;
 #[cfg(not(released))]
 mod exchanged;
 mod exec;
+mod failures;
 mod file;
 #[doc(hidden)]
 pub mod files;
@@ -178,7 +179,7 @@ pub mod own {
     #[doc(hidden)]
     pub const SET_DATE: u64 = 0x5351_0032;
     /// Kills a descendant of a process: its id, a number that selects one, the size of a small process, and 16 bytes for the victim's name.
-    /// Returns 1 if there was any. Without those bytes it kills none, and returns the id of that member of its living family and session, or 0 after the last.
+    /// Returns 1 if there was any. Without those bytes it kills none, and returns the id of that member of its living family, orphans included, or 0 after the last.
     #[doc(hidden)]
     pub const KILL_CHILD: u64 = 0x5351_0033;
     /// Limits the descriptors of a process and its descendants: its id, and how many more they may open.
@@ -194,6 +195,10 @@ pub mod own {
     /// Returns the nanoseconds until each connection of a node that waits after a timeout has tried again: the node's place.
     #[doc(hidden)]
     pub const BACKOFF: u64 = 0x5351_0037;
+    /// Takes another failure of a program's descendant: the node's place, 16 bytes for its name, and two numbers for its age in nanoseconds
+    /// and whether it was a worker. Returns its wait status, or 0 if there is none.
+    #[doc(hidden)]
+    pub const TAKE_FAILURE: u64 = 0x5351_0038;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
     pub const POINTS: u64 = 0x5351_0020;
 }

@@ -52,7 +52,9 @@ impl Kernel {
     /// Ends a process: its threads stop, its files close, and its parent is told.
     pub fn die(&mut self, process: usize, status: u32) {
         const SA_NOCLDWAIT: u64 = 2;
-        self.note_crash(process, status);
+        if !self.note_crash(process, status) {
+            self.note_failure(process, status);
+        }
         for thread in self.owned(process).iter() {
             self.bury(thread);
             self.threads[thread].state = State::Free;
@@ -75,6 +77,8 @@ impl Kernel {
         let unwanted = action.handler == signal::IGNORE || action.flags & SA_NOCLDWAIT != 0;
         self.tell_parent(process, status, true);
         if (parent == 0 && process != FIRST) || (unwanted && !quiet) {
+            self.processes[process].is_unattended = true;
+            self.enter_failure(process);
             self.processes[process].life = Life::Free;
         }
     }
@@ -94,7 +98,9 @@ impl Kernel {
             if p.parent as usize != process || p.life == Life::Free {
                 continue;
             }
-            p.parent = reaper as u16;
+            (p.parent, p.is_unattended) = (reaper as u16, true);
+            self.enter_failure(child);
+            let p = &mut self.processes[child];
             let (status, own_group) =
                 (p.status, (p.group != group && p.session == session).then_some(p.group));
             match (p.life, p.bereaved) {

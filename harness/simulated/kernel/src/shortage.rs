@@ -58,10 +58,9 @@ impl Kernel {
     ) -> i64 {
         let root = self.process_of(id as u32);
         if name == 0 {
-            let is_in_session =
-                |it: usize| self.processes[it].life == Life::Alive && self.processes[it].session == id as u32;
-            let is_member =
-                |it: &usize| root.is_some_and(|root| self.is_below(*it, root)) || is_in_session(*it);
+            let has_origin =
+                |it: usize| self.processes[it].life == Life::Alive && self.processes[it].origin == id as u32;
+            let is_member = |it: &usize| root.is_some_and(|root| self.is_below(*it, root)) || has_origin(*it);
             return self
                 .places()
                 .filter(is_member)

@@ -229,6 +229,13 @@ pub struct Process {
     pub(crate) is_of_program: bool,
     /// Whether the crashes of its children are noted.
     pub(crate) is_watched: bool,
+    /// Whether it is a shell's background job or an orphan, so that nobody looks at its exit code.
+    pub(crate) is_unattended: bool,
+    /// The id of the program or command from which it descends.
+    pub(crate) origin: u32,
+    pub(crate) born: u64,
+    /// When it failed, until that is entered; otherwise 0.
+    pub(crate) failed_at: u64,
     /// The system calls of its threads that have ended, and the processor time of the children that it has waited for.
     pub(crate) calls: u64,
     pub(crate) children_time: u64,
@@ -273,6 +280,10 @@ impl Process {
         allocated: 0,
         is_of_program: false,
         is_watched: false,
+        is_unattended: false,
+        origin: 0,
+        born: 0,
+        failed_at: 0,
         identity: Identity::ROOT,
         segments: 0,
         quiet: false,

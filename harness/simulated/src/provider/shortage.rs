@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use squall_cluster::processes::{ChildCrash, Processes, SMALL};
+use squall_cluster::processes::{ChildCrash, ChildFailure, Processes, SMALL};
 use squall_cluster::{Error, Node};
 use squall_kernel::own;
 
@@ -34,6 +34,12 @@ impl Processes for SimulatedNode {
     fn take_crashes(&self) -> Result<Vec<ChildCrash>, Error> {
         let all: Result<_, _> = std::iter::from_fn(|| within::take_crash(self.index()).transpose()).collect();
         all.map_err(|e| Error::io("asking for the crashes of simulated processes", e))
+    }
+
+    fn take_failures(&self) -> Result<Vec<ChildFailure>, Error> {
+        let all: Result<_, _> =
+            std::iter::from_fn(|| within::take_failure(self.index()).transpose()).collect();
+        all.map_err(|e| Error::io("asking for the failures of simulated processes", e))
     }
 
     fn backoff(&self, _: &[u32]) -> Result<Duration, Error> {

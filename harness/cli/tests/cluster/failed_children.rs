@@ -1,0 +1,84 @@
+//! Child processes that fail while their program goes on.
+
+use squall_testing::Test;
+
+use crate::scripted::Scripted;
+
+const RUN: &str = "run campaign.yaml --provider simulated --seed 1 --warm-up 0s --time-limit 3s";
+const WARNING: &str = "whether the child process `sh` on n1 is needed: it ended with exit code 3";
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("failed_children_are_named_in_a_simulation", || workers("simulated")),
+        Test::new("failed_children_are_named_on_local", || workers("local")),
+        Test::new("failed_children_that_a_shell_has_reaped_are_named", reaped),
+        Test::new("failed_children_are_not_named_for_tests_and_stops", harmless),
+        Test::new("failed_children_are_named_with_the_fault_that_excuses_them", excused),
+        Test::new("failed_children_include_crashes_on_local", crash_on_local),
+        Test::new("failed_children_include_daemons_that_a_stop_leaves_behind", daemon_at_a_stop),
+    ]
+}
+
+#[track_caller]
+fn said(provider: &str, script: &str, schedule: &str) -> String {
+    let project = Scripted::new(script, "vary: {nodes: [1]}");
+    project.write("campaign.yaml", format!("targets: [target.yaml]\n{schedule}"));
+    let faults = if schedule.is_empty() { " --faults none" } else { "" };
+    project.ends_with(0, &format!("{}{faults}", RUN.replace("simulated", provider))).stderr
+}
+
+/// On any kernel, the node's init sees a zombie and an orphan.
+fn workers(provider: &str) {
+    for script in [
+        "sh -c 'sleep 0.3; exit 3' &",
+        "(setsid sh -c 'sleep 0.5; exit 3' &)",
+        "python3 -c 'import os, subprocess; it = subprocess.Popen([\"sh\", \"-c\", \"exit 3\"]); os.execvp(\"sleep\", [\"sleep\", \"99\"])'",
+    ] {
+        let said = said(provider, script, "");
+        assert!(said.contains(WARNING), "{script}: {said}");
+    }
+}
+
+fn reaped() {
+    let kill = "schedule: [{at: 2s, for: 300ms, fault: kill}]";
+    for (script, schedule) in [
+        ("sh -c 'exit 3' & sleep 1000", ""),
+        ("sh -c 'sleep 1.5; exit 3'", ""),
+        ("while true; do sh -c 'exit 3'; sleep 0.5; done", ""),
+        ("mkdir once || exec sleep 1000; sh -c 'sleep 1.9; exit 3' & sleep 1000", kill),
+        ("sh -c 'mkdir lock || exit 3' & sleep 1000", kill),
+    ] {
+        let said = said("simulated", script, schedule);
+        assert!(said.contains(WARNING), "{script}: {said}");
+    }
+}
+
+fn harmless() {
+    let stop = "schedule: [{at: 1500ms, for: 300ms, fault: stop}]";
+    let master = "sh -c 'trap \"exit 3\" TERM; while sleep 0.1; do :; done' & trap \"kill $!; wait; exit 0\" TERM; wait";
+    for script in ["sh -c 'exit 3'; sleep 0.3; yes | head -n 1", "sleep 1000 & sleep 0.2; kill $!", master] {
+        let said = said("simulated", script, stop);
+        assert!(!said.contains("the child process `"), "{script}: {said}");
+    }
+}
+
+fn excused() {
+    let script = "sh -c 'while echo 1 > state; do sleep 0.2; done; exit 3' &";
+    let said = said("simulated", script, "schedule: [{at: 1s, for: 500ms, fault: disk-full}]");
+    assert!(said.contains("`sh` on n1 ended with exit code 3 after a fault of its disk"), "{said}");
+}
+
+fn crash_on_local() {
+    let said = said("local", "sh -c 'ulimit -c 0; sleep 0.5; kill -SEGV $$' &", "");
+    assert!(said.contains("`sh` on n1 ended with signal 11 (SIGSEGV)"), "{said}");
+}
+
+fn daemon_at_a_stop() {
+    for provider in ["simulated", "local"] {
+        let project = Scripted::new("(setsid sleep 1000 &)", "vary: {nodes: [1], leave_out: [crashes]}");
+        project
+            .write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 1s, for: 300ms, fault: stop}]");
+        let done = crate::support::finish(&mut project.command(&RUN.replace("simulated", provider)));
+        assert!(done.stderr.contains("left child processes behind at a stop"), "{provider}: {}", done.stderr);
+    }
+}

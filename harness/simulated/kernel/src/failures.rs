@@ -1,0 +1,95 @@
+//! Remembers the processes below a node's programs that have failed without a crash.
+//!
+//! Scripts run many commands whose failure is an answer. So each failure says whether it is that of a worker: a process that has lived for a
+//! while, or that nobody has waited for.
+
+use crate::address::NODES;
+use crate::process::FIRST;
+use crate::thread::Life;
+use crate::{Kernel, Program, Text, signal};
+
+const SIGINT: usize = 2;
+/// SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM, with which processes end each other on purpose.
+const ASKED: [u32; 5] = [1, 2, 3, 9, 15];
+/// The nanoseconds after which a process counts as a worker, and those within which a parent that cares has waited for it.
+const WORKER_AGE: u64 = 1_000_000_000;
+const HEARD_WITHIN: u64 = 200_000_000;
+/// The kinds of failure that a node keeps, for workers and for the others.
+const KEPT: usize = 8;
+
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+struct Failure {
+    name: Text<16>,
+    /// The wait status; 0 in a free entry.
+    status: u32,
+    /// The latest of its kind.
+    at: u64,
+}
+
+/// The failures on each node since the engine last asked. Those of workers come second.
+#[repr(C)]
+#[derive(Debug)]
+pub(crate) struct Failures([[[Failure; KEPT]; 2]; NODES]);
+
+impl Failures {
+    pub const NONE: Failures =
+        Failures([[[Failure { name: Text::EMPTY, status: 0, at: 0 }; KEPT]; 2]; NODES]);
+}
+
+impl Kernel {
+    /// Marks a job that a shell runs in the background: POSIX has the shell make it ignore SIGINT. Asked before `execve` too, because
+    /// some programs undo that.
+    pub(crate) fn note_background(&mut self, process: usize) {
+        let ignores = |it: usize| self.processes[it].actions[SIGINT].handler == signal::IGNORE;
+        let is_job = ignores(process) && !ignores(self.processes[process].parent.into());
+        self.processes[process].is_unattended |= is_job;
+    }
+
+    /// A process ends with this wait status, and not by a crash. Its failure is entered once it is known whether its parent has heard of it.
+    pub(crate) fn note_failure(&mut self, process: usize, status: u32) {
+        self.note_background(process);
+        let dead = &mut self.processes[process];
+        if dead.is_of_system() && usize::from(dead.parent) != FIRST && status != 0 && !ASKED.contains(&status)
+        {
+            dead.failed_at = self.now.max(1);
+        }
+    }
+
+    /// Enters the failure of a process that has ended, if it has one that is not entered yet.
+    pub(crate) fn enter_failure(&mut self, process: usize) {
+        let dead = &mut self.processes[process];
+        let at = core::mem::take(&mut dead.failed_at);
+        let Some(node) = self.failures.0.get_mut(usize::from(dead.host)).filter(|_| at != 0) else { return };
+        let is_unheard = self.now.saturating_sub(at) >= HEARD_WITHIN;
+        let all = &mut node[usize::from(dead.is_unattended || is_unheard || at - dead.born >= WORKER_AGE)];
+        let same = all.iter().position(|it| (it.name, it.status) == (dead.name, dead.status));
+        let place = same.or(all.iter().position(|it| it.status == 0)).unwrap_or(KEPT - 1);
+        all[place] = Failure { name: dead.name, status: dead.status, at };
+    }
+
+    /// Answers [`crate::own::TAKE_FAILURE`].
+    pub(crate) fn take_failure<P: Program>(
+        &mut self,
+        node: usize,
+        name: u64,
+        facts: u64,
+        program: &mut P,
+    ) -> i64 {
+        for process in self.places() {
+            let it = &self.processes[process];
+            let is_settled = it.is_unattended || self.now.saturating_sub(it.failed_at) >= HEARD_WITHIN;
+            if it.life == Life::Ended && is_settled {
+                self.enter_failure(process);
+            }
+        }
+        for (is_worker, all) in self.failures.0[node].iter_mut().enumerate() {
+            if let Some(failure) = all.iter_mut().find(|it| it.status != 0) {
+                program.write(name, failure.name.bytes());
+                program.put_u64(facts, &[self.now.saturating_sub(failure.at), is_worker as u64]);
+                return core::mem::take(&mut failure.status).into();
+            }
+        }
+        0
+    }
+}

@@ -33,7 +33,8 @@ pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
     pub use super::secrets::{withhold_secrets, withhold_secrets_of_upgrades};
     pub use super::weakening::{
-        description_changes, has_other_promises, is_key_of_check, is_only_a_check, may_weaken, weakened_key,
+        changed_preparation, description_changes, has_other_promises, is_key_of_check, is_only_a_check,
+        may_weaken, weakened_key,
     };
 }
 

@@ -133,9 +133,7 @@ pub fn weakened_key(before: &Path, after: &Path, only_tests_name: impl Fn(&str) 
         };
         let changes_a_list = name == "lists"
             && changed_names(key, &old, &new).iter().any(|list| {
-                let placeholder = format!("\"placeholder\":\"{list}\"");
-                old.iter()
-                    .any(|(key, value)| !is_key_of_programs(key) && value.to_string().contains(&placeholder))
+                old.iter().any(|(key, value)| !is_key_of_programs(key) && uses_list(value, list))
             });
         let [written, writes] =
             [&old, &new].map(|keys| keys.get(key).map(|it| written_files(it)).unwrap_or_default());
@@ -150,6 +148,29 @@ pub fn weakened_key(before: &Path, after: &Path, only_tests_name: impl Fn(&str) 
     };
     let spares_more = left_out_restarts(&after).iter().any(|it| !left_out_restarts(&before).contains(it));
     changes(&before, &after).into_iter().find(is_weaker).or(spares_more.then(|| "leave_out".to_owned()))
+}
+
+/// The first key whose change may reach the files that are prepared on a node. Both its programs and its checks can read those.
+pub fn changed_preparation(before: &Path, after: &Path) -> Option<String> {
+    let (before, after) = read(before).zip(read(after))?;
+    let (old, new) = (by_key(&before), by_key(&after));
+    let prepared = |key: &str, value: &Json| match name_of(key) {
+        "setup" => value.clone(),
+        _ => serde_json::json!(written_files(value)),
+    };
+    let all = Json::from_iter(new.iter().map(|(key, value)| prepared(key, value)));
+    changes(&before, &after).into_iter().find(|key| match name_of(key) {
+        "options" => changed_names(key, &old, &new).iter().any(|option| uses("", &all, option)),
+        "lists" => changed_names(key, &old, &new).iter().any(|list| uses_list(&all, list)),
+        _ => {
+            let [old, new] = [&old, &new].map(|keys| prepared(key, keys.get(key).unwrap_or(&&Json::Null)));
+            old != new
+        }
+    })
+}
+
+fn uses_list(value: &Json, list: &str) -> bool {
+    value.to_string().contains(&format!("\"placeholder\":\"{list}\""))
 }
 
 fn is_placed_alike(program: &Json, other: &Json) -> bool {

@@ -39,6 +39,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_an_option_of_a_probe", an_option_of_a_probe).nightly(),
         Test::new("sham_fixes_by_what_a_probe_uses", what_a_probe_uses).nightly(),
         Test::new("sham_fixes_by_what_the_script_of_a_probe_reads", what_a_script_reads).nightly(),
+        Test::new("sham_fixes_by_a_prepared_file", a_prepared_file).nightly(),
         Test::new("sham_fixes_by_a_script_that_outlives_its_worker", an_outlived_worker).nightly(),
         Test::new("sham_fixes_by_a_probe_between_hunts", a_probe_between_hunts).nightly(),
         Test::new("sham_fixes_by_a_probe_in_another_checkout", a_probe_in_another_checkout).nightly(),
@@ -163,6 +164,22 @@ fn what_a_script_reads() {
         let replay = measured(&project, RUN);
         replace(&project, "target.yaml", "11", "55");
         assert_eq!(explanation(&project, code, &replay).contains("`setup` has changed"), code == 2);
+    }
+}
+
+fn a_prepared_file() {
+    for (keys, changed) in [
+        ("options: {most: 11}\nsetup: [{command: 'true', files: {lag.conf: '{option.most}'}}]", "options"),
+        ("setup: [{command: 'echo 11 > lag.conf'}]", "setup"),
+    ] {
+        let project = Scripted::new("", &format!("{keys}\nhealed: {{command: 'test $(cat lag.*) -gt 33'}}"));
+        let replay = measured(&project, RUN);
+        replace(&project, "target.yaml", "11", "55");
+        let said = explanation(&project, 0, &format!("{replay} --same-faults"));
+        assert!(
+            said.contains(&format!("a check may read files that the change in `{changed}` affects")),
+            "{said}"
+        );
     }
 }
 

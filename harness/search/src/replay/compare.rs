@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use squall_campaign::internal::{
-    description_changes, has_other_promises, is_key_of_check, is_only_a_check, weakened_key,
+    changed_preparation, description_changes, has_other_promises, is_key_of_check, is_only_a_check,
+    weakened_key,
 };
 use squall_reports::text::inert;
 use squall_simulated::internal::{
@@ -30,6 +31,8 @@ pub(super) struct Comparison {
     pub is_only_of_test: bool,
     /// A changed file that no program of the system reads, beside a change that may be a fix.
     pub edited_check: Option<String>,
+    /// A changed key of the description that prepares files, which checks may read.
+    pub preparation: Option<String>,
     /// Whether the description's `promises` have changed.
     pub has_other_promises: bool,
     /// Whether another build of squall made the stored run.
@@ -71,6 +74,7 @@ impl Comparison {
             all_edits.max_by_key(|it| is_only_a_check(stored, it.name)).map(|it| inert(it.name));
         Some(Comparison {
             edited_check,
+            preparation: changed_preparation(stored, again),
             same: before == now,
             weakened: weakened_key(stored, again, |file| {
                 inputs.as_ref().is_some_and(|(_, now)| only_tests_name(now, file))

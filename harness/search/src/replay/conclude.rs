@@ -255,13 +255,17 @@ impl Replay<'_> {
 
 /// A line that warns of changed files which only the test reads.
 fn changed_test(comparison: &Comparison) -> Option<String> {
-    let what = match &comparison.edited_check {
-        _ if comparison.is_only_of_test => "the changed files".to_owned(),
-        file => format!("`{}`, which has changed too", file.as_ref()?),
+    let unread = match &comparison.edited_check {
+        _ if comparison.is_only_of_test => Some("the changed files".to_owned()),
+        file => file.as_ref().map(|file| format!("`{file}`, which has changed too")),
     };
-    Some(format!(
-        "\nwarning: no program of the system reads {what}; that is no fix if the test now checks less"
-    ))
+    let unread = unread.map(|what| format!("no program of the system reads {what}"));
+    let prepared = comparison.preparation.as_ref();
+    let prepared = prepared.map(|key| {
+        format!("a check may read files that the change in `{}` affects", squall_reports::text::inert(key))
+    });
+    let warn = |why| format!("\nwarning: {why}; that is no fix if the test now checks less");
+    Some(String::from_iter(unread.into_iter().chain(prepared).map(warn))).filter(|it| !it.is_empty())
 }
 
 fn command(run: &Path) -> String {

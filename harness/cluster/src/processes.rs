@@ -27,18 +27,29 @@ pub struct ChildFailure {
     pub exit: Exit,
     /// When it ended.
     pub at: Instant,
-    /// Whether it lived for a second, or nobody waited for it. The failure of any other may be an answer, as that of `grep` is.
-    pub is_worker: bool,
+    /// What it was to its parent.
+    pub kind: ChildKind,
+}
+
+/// Tells the processes that may be needed from those whose failure may be an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum ChildKind {
+    /// It has lived for a second, or nobody has waited for it.
+    Worker,
+    /// Any other that has executed a program.
+    ShortCommand,
+    /// A copy of its parent, such as a subshell.
+    ShortCopy,
 }
 
 impl ChildFailure {
     /// `status` is as `wait` gives it.
-    pub fn new(name: &str, status: i32, ago: Duration, is_worker: bool) -> Self {
+    pub fn new(name: &str, status: i32, ago: Duration, kind: ChildKind) -> Self {
         let exit = match status & 0x7f {
             0 => Exit::Code(status >> 8 & 0xff),
             signal => Exit::Signal(signal),
         };
-        ChildFailure { name: name.to_owned(), exit, at: Instant::now() - ago, is_worker }
+        ChildFailure { name: name.to_owned(), exit, at: Instant::now() - ago, kind }
     }
 }
 

@@ -180,6 +180,7 @@ pub(crate) async fn finish(deployment: &Deployment) -> Result<(), Error> {
         }
         if is == Standing::Out {
             // Stop the removed node, which would otherwise keep trying to reach the cluster.
+            let _ending = deployment.begin_ending(node);
             deployment.nodes[node].kill().await?;
         }
         note(deployment, node, was, is);

@@ -172,12 +172,8 @@ impl Channel {
                 observer.observe(NodeEvent::Exited { token, exit, at: Instant::now() });
             }
             Ok(FromNode::ChildFailed(it)) => {
-                observer.observe(NodeEvent::ChildFailed(ChildFailure::new(
-                    &it.name,
-                    it.status,
-                    it.ago,
-                    it.is_worker,
-                )));
+                observer
+                    .observe(NodeEvent::ChildFailed(ChildFailure::new(&it.name, it.status, it.ago, it.kind)));
             }
             Ok(FromNode::Ready { .. } | FromNode::Failed(_)) | Err(_) => {
                 tracing::warn!(node = self.name, "unexpected message from the node's init");

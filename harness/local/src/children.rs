@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::{Deserialize, Serialize};
+use squall_cluster::processes::ChildKind;
 
 use crate::usage::{processes, stat};
 
@@ -20,11 +21,12 @@ const WORKER_AGE: Duration = Duration::from_secs(1);
 const HEARD_WITHIN: Duration = Duration::from_millis(200);
 /// Each costs a descriptor, of which the init may have only 1,024.
 const WATCHED_MAX: usize = 512;
-/// The signals with which processes end each other on purpose.
-const ASKED: [i32; 5] = [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT, libc::SIGKILL, libc::SIGTERM];
+/// The signals that ask a process to end.
+const ASKED: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT, libc::SIGTERM];
 /// Places among the fields of [`stat`].
 const PARENT: usize = 1;
 const SESSION: usize = 3;
+const FLAGS: usize = 6;
 const IGNORED: usize = 30;
 const EXIT_STATUS: usize = 49;
 
@@ -35,7 +37,7 @@ pub(crate) struct Failure {
     /// As `wait` gives it.
     pub status: i32,
     pub ago: Duration,
-    pub is_worker: bool,
+    pub kind: ChildKind,
 }
 
 /// What the init has started itself.
@@ -53,6 +55,7 @@ struct Child {
     seen: Instant,
     ended: Option<(Instant, Option<i32>)>,
     is_unattended: bool,
+    has_executed: bool,
 }
 
 #[derive(Default)]
@@ -139,6 +142,7 @@ impl Child {
             seen: Instant::now(),
             ended: None,
             is_unattended: false,
+            has_executed: false,
         })
     }
 
@@ -159,6 +163,7 @@ impl Child {
             self.is_unattended |=
                 is_orphan || ignores_interrupts(&fields) && !ignores_interrupts(&stat(parent));
         }
+        self.has_executed |= number::<i32>(&fields, FLAGS).is_some_and(|it| it & libc::PF_FORKNOEXEC == 0);
         if !has_ended {
             return false;
         }
@@ -188,9 +193,13 @@ impl Child {
     fn failure(self) -> Option<Failure> {
         let (at, status) = self.ended?;
         let status = status.filter(|it| *it != 0 && !ASKED.contains(&(it & 0x7f)))?;
-        let is_worker = self.is_unattended || at - self.seen >= WORKER_AGE;
+        let kind = match self.has_executed {
+            _ if self.is_unattended || at - self.seen >= WORKER_AGE => ChildKind::Worker,
+            true => ChildKind::ShortCommand,
+            false => ChildKind::ShortCopy,
+        };
         // A clock's supervisor is squall's own.
         let is_foreign = !self.name.is_empty() && !self.name.starts_with("squall-");
-        is_foreign.then(|| Failure { name: self.name, status, ago: at.elapsed(), is_worker })
+        is_foreign.then(|| Failure { name: self.name, status, ago: at.elapsed(), kind })
     }
 }

@@ -34,7 +34,7 @@ use crate::{sys, view};
 
 /// How many exit events a slow receiver may lag behind.
 const EXITS: usize = 1024;
-/// How many kinds of failure of child processes are kept, for workers and for the others.
+/// How many kinds of failure of child processes are kept, for each kind of child.
 const FAILURES: usize = 64;
 /// How long a pause may take to show on every process.
 const PAUSE_LIMIT: Duration = Duration::from_secs(5);
@@ -155,8 +155,8 @@ impl Observer for ProcessTable {
             NodeEvent::Exited { token, exit, at } => self.ended(token, exit, at),
             NodeEvent::ChildFailed(new) => {
                 let all = &mut self.state().failures;
-                all.retain(|it| (&it.name, it.exit, it.is_worker) != (&new.name, new.exit, new.is_worker));
-                if all.iter().filter(|it| it.is_worker == new.is_worker).count() < FAILURES {
+                all.retain(|it| (&it.name, it.exit, it.kind) != (&new.name, new.exit, new.kind));
+                if all.iter().filter(|it| it.kind == new.kind).count() < FAILURES {
                     all.push(new);
                 }
             }

@@ -145,12 +145,14 @@ impl Processes for Shortage {
         let is_alone = running.iter().all(|(pid, is_program)| *pid == program || !is_program);
         let init = field(&stat(program), PARENT)
             .filter(|_| is_alone && !self.is_container && running.contains_key(&program));
+        // An older one is left from a set-up.
+        let born = identity(program);
         let is_own = |pid: &i32| {
             let fields = stat(*pid);
             let Some(session) = field(&fields, SESSION) else { return false };
             let is_daemon =
                 init.is_some() && field(&fields, PARENT) == init && !running.contains_key(&session);
-            (session == program || is_daemon) && is_foreign(pid)
+            (session == program || is_daemon && identity(*pid) > born) && is_foreign(pid)
         };
         let roots = Vec::from_iter(numbers("/proc").filter(is_own).chain([program]).map(|pid| pid as u32));
         let all = BTreeSet::from_iter(family(&roots));

@@ -4,7 +4,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use squall_cluster::processes::{ChildCrash, ChildFailure};
+use squall_cluster::processes::{ChildCrash, ChildFailure, ChildKind};
 use squall_kernel::{Change, Policy, ReplyRule, own};
 
 use crate::Start;
@@ -68,10 +68,14 @@ pub(crate) fn take_failure(node: usize) -> io::Result<Option<ChildFailure>> {
     let arguments = [node as u64, name.as_mut_ptr() as u64, facts.as_mut_ptr() as u64, 0];
     // SAFETY: the call writes at most 16 bytes and two numbers.
     let status = unsafe { call(own::TAKE_FAILURE, arguments) }?;
-    let (name, [age, is_worker]) = (String::from_utf8_lossy(&name), facts);
+    let (name, [age, kind]) = (String::from_utf8_lossy(&name), facts);
+    let kind = match kind {
+        0 => ChildKind::ShortCopy,
+        1 => ChildKind::ShortCommand,
+        _ => ChildKind::Worker,
+    };
     let ago = Duration::from_nanos(age);
-    Ok((status != 0)
-        .then(|| ChildFailure::new(name.trim_end_matches('\0'), status as i32, ago, is_worker != 0)))
+    Ok((status != 0).then(|| ChildFailure::new(name.trim_end_matches('\0'), status as i32, ago, kind)))
 }
 
 /// Starts a program: its process id.

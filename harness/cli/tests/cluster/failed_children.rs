@@ -12,6 +12,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("failed_children_are_named_in_a_simulation", || workers("simulated")),
         Test::new("failed_children_are_named_on_local", || workers("local")),
         Test::new("failed_children_that_a_shell_has_reaped_are_named", reaped),
+        Test::new("failed_children_are_named_even_if_short_or_killed", short_or_killed),
         Test::new("failed_children_are_not_named_for_tests_and_stops", harmless),
         Test::new("failed_children_are_named_with_the_fault_that_excuses_them", excused),
         Test::new("failed_children_include_crashes_on_local", crash_on_local),
@@ -44,7 +45,7 @@ fn reaped() {
     for (script, schedule) in [
         ("sh -c 'exit 3' & sleep 1000", ""),
         ("sh -c 'sleep 1.5; exit 3'", ""),
-        ("while true; do sh -c 'exit 3'; sleep 0.5; done", ""),
+        ("for it in 1 2 4 5; do sh -c \"exit $it\" & done; sh -c 'sleep 1.5; exit 3'", ""),
         ("mkdir once || exec sleep 1000; sh -c 'sleep 1.9; exit 3' & sleep 1000", kill),
         ("sh -c 'mkdir lock || exit 3' & sleep 1000", kill),
     ] {
@@ -53,12 +54,34 @@ fn reaped() {
     }
 }
 
+fn short_or_killed() {
+    let short = "child processes on n1 ended within a second: `sh` with exit code 3";
+    for (script, words) in [
+        ("while true; do sh -c 'exit 3'; sleep 15; done", short),
+        ("(sh -c 'sleep 0.1; exit 3'; echo ended) &", short),
+        ("while true; do (exit 3); sleep 0.5; done", short),
+        (
+            "while true; do sh -c 'sleep 1.2; kill -9 $$'; done",
+            "`sh` on n1 is needed: it ended with signal 9",
+        ),
+    ] {
+        let said = said("simulated", script, "");
+        assert!(said.contains(words), "{script}: {said}");
+    }
+}
+
 fn harmless() {
     let stop = "schedule: [{at: 1500ms, for: 300ms, fault: stop}]";
     let master = "sh -c 'trap \"exit 3\" TERM; while sleep 0.1; do :; done' & trap \"kill $!; wait; exit 0\" TERM; wait";
-    for script in ["sh -c 'exit 3'; sleep 0.3; yes | head -n 1", "sleep 1000 & sleep 0.2; kill $!", master] {
+    for script in
+        ["(exit 3); grep -q x /dev/null; yes | head -n 1", "sleep 1000 & sleep 0.2; kill $!", master]
+    {
         let said = said("simulated", script, stop);
-        assert!(!said.contains("the child process `"), "{script}: {said}");
+        assert!(!said.contains("must stay up"), "{script}: {said}");
+    }
+    for provider in ["simulated", "local"] {
+        let said = said(provider, "sleep 1000 & sleep 1000", &stop.replace("stop", "kill"));
+        assert!(!said.contains("must stay up"), "{provider}: {said}");
     }
 }
 

@@ -1,10 +1,11 @@
 //! Processes below a node's programs that have failed without a crash. Their parents may be right to go on, so they are only named.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use squall_cluster::processes::ChildFailure;
+use nix::libc::{SIGKILL, SIGPIPE};
+use squall_cluster::processes::{ChildFailure, ChildKind};
 use squall_cluster::{Exit, ExitEvent};
 use squall_facts::notes::plain;
 
@@ -13,10 +14,14 @@ use crate::Error;
 use crate::described::{UNTESTED, is_twin};
 use crate::watch::tolerated::{SIGNALLED, WRAPPER_DELAY};
 
-/// A short command that fails so late in the run is still failing, as a worker does that a loop starts again and again.
-const STILL_FAILING: Duration = Duration::from_secs(5);
-/// A node gets no more warnings than this.
-const WARNINGS_MAX: usize = 3;
+/// Tools whose exit code is an answer. Scripts test and wait with them.
+const QUESTIONS: &str = "[ cmp curl diff egrep expr false fgrep getent grep id kill ls mountpoint mysqladmin nc pg_isready pgrep pidof \
+                         ping pkill ps readlink stat stty test tput tty wget which";
+/// For so long after a start, a short copy that fails is taken for a subshell with which a script tests something.
+const STARTING: Duration = Duration::from_secs(3);
+/// A real node reports the end of a child up to so much later.
+const REPORT_DELAY: Duration = Duration::from_millis(200);
+const ADVICE: &str = "must stay up, list it under `programs`";
 
 #[derive(Debug, Default)]
 pub(crate) struct FailedChildren {
@@ -27,24 +32,42 @@ pub(crate) struct FailedChildren {
 #[derive(Debug, Default)]
 struct OfNode {
     failures: Vec<ChildFailure>,
+    starts: Vec<Instant>,
     /// The beginning and the end of each stop or kill. Children may fail because their parent leaves.
     endings: Vec<(Instant, Option<Instant>)>,
-    /// The programs' own failures, which are reported elsewhere.
+    /// The programs' own exits, which are reported elsewhere.
     exits: Vec<(Instant, Exit)>,
     error: Option<Error>,
 }
 
 impl OfNode {
-    fn explains(&self, failure: &ChildFailure) -> bool {
-        let ChildFailure { at, exit, .. } = *failure;
+    /// Whether it is part of the end of a program. A container's processes are killed when its first one ends.
+    fn is_part_of_end(&self, &ChildFailure { at, exit, .. }: &ChildFailure) -> bool {
         let as_code = match exit {
             Exit::Signal(signal) => Exit::Code(SIGNALLED + signal),
             code => code,
         };
-        self.endings.iter().any(|(begin, end)| *begin <= at && end.is_none_or(|end| at <= end))
-            || self.exits.iter().any(|(then, own)| {
-                *own == as_code && then.max(&at).duration_since(at.min(*then)) < WRAPPER_DELAY
-            })
+        let is_passed_on = |&(then, own): &(Instant, Exit)| {
+            (own == as_code || exit == Exit::Signal(SIGKILL)) && then.max(at) - then.min(at) < WRAPPER_DELAY
+        };
+        self.endings.iter().any(|(begin, end)| {
+            *begin <= at && end.is_none_or(|end| at <= end + REPORT_DELAY && !self.has_started(end, at))
+        }) || self.exits.iter().any(is_passed_on)
+    }
+
+    fn has_started(&self, after: Instant, until: Instant) -> bool {
+        self.starts.iter().any(|it| (after..=until).contains(it))
+    }
+
+    /// Whether a script fails like this when all is well.
+    fn is_routine(&self, failure: &ChildFailure, served: Instant) -> bool {
+        let is_early = |start: &Instant| *start <= failure.at && failure.at < *start + STARTING;
+        match failure.kind {
+            ChildKind::Worker => false,
+            _ if failure.exit == Exit::Signal(SIGPIPE) && failure.kind == ChildKind::ShortCommand => true,
+            ChildKind::ShortCommand => QUESTIONS.split(' ').any(|it| it == failure.name),
+            ChildKind::ShortCopy => failure.at < served || self.starts.iter().any(is_early),
+        }
     }
 }
 
@@ -58,14 +81,14 @@ impl FailedChildren {
     }
 
     pub fn note_exit(&self, event: &ExitEvent, node: usize) {
-        if !event.expected && event.exit != Exit::Code(0) {
+        if !event.expected {
             self.lock().entry(node).or_default().exits.push((event.at, event.exit));
         }
     }
 }
 
 /// Lasts while squall ends programs of a node.
-pub(super) struct Ending<'a> {
+pub(crate) struct Ending<'a> {
     deployment: &'a Deployment,
     node: usize,
     place: usize,
@@ -74,8 +97,8 @@ pub(super) struct Ending<'a> {
 impl Drop for Ending<'_> {
     fn drop(&mut self) {
         self.deployment.collect_failed_children(self.node);
-        self.deployment.failed_children.lock().entry(self.node).or_default().endings[self.place].1 =
-            Some(Instant::now());
+        let mut nodes = self.deployment.failed_children.lock();
+        nodes.entry(self.node).or_default().endings[self.place].1 = Some(Instant::now());
     }
 }
 
@@ -92,7 +115,12 @@ impl Deployment {
         }
     }
 
-    pub(super) fn begin_ending(&self, node: usize) -> Ending<'_> {
+    pub(super) fn note_start_of_children(&self, node: usize) {
+        self.collect_failed_children(node);
+        self.failed_children.lock().entry(node).or_default().starts.push(Instant::now());
+    }
+
+    pub(crate) fn begin_ending(&self, node: usize) -> Ending<'_> {
         self.collect_failed_children(node);
         let mut nodes = self.failed_children.lock();
         let endings = &mut nodes.entry(node).or_default().endings;
@@ -100,35 +128,41 @@ impl Deployment {
         Ending { deployment: self, node, place: endings.len() - 1 }
     }
 
-    /// Warns of the workers that have failed, and of short commands that still fail at the end of the run.
+    /// Gives each kind of failure of a worker a warning, and those of a node's short processes a common one.
     pub(crate) fn warn_of_failed_children(&self) -> Result<(), Error> {
+        let served = *self.failed_children.served.get_or_init(Instant::now);
         for node in 0..self.nodes.len() {
             self.collect_failed_children(node);
             let mut nodes = self.failed_children.lock();
             let Some(known) = nodes.get_mut(&node) else { continue };
-            // A script that starts a program tests many things.
-            let started = self.lives[node].restarted().map(|at| at + at.elapsed() / 2);
-            let started = started.max(self.failed_children.served.get().copied());
-            let is_late = |at: Instant| at.elapsed() < STILL_FAILING && Some(at) > started;
-            let mut failures = Vec::from_iter(
-                known.failures.iter().filter(|it| (it.is_worker || is_late(it.at)) && !known.explains(it)),
-            );
-            // Those without an excuse come first.
-            failures.sort_by_key(|it| (!it.is_worker, self.excuses.at(node, it.at)));
-            let mut told = Vec::new();
-            for ChildFailure { name, exit, at, .. } in failures {
-                if told.len() < WARNINGS_MAX && !told.contains(&(name, exit)) {
-                    told.push((name, exit));
-                    let child = format!("the child process `{name}` on {}", self.name(node));
-                    let text = match self.excuses.at(node, *at) {
-                        true => format!("{child} ended with {exit}{}", self.excuses.reason(node)),
-                        false => format!("{UNTESTED}whether {child} is needed: it ended with {exit}"),
-                    };
-                    let text = format!("{text}; if it must stay up, list it under `programs`");
-                    self.recorder.tell(plain("warning", None, text));
-                }
-            }
             known.error.take().map_or(Ok(()), Err)?;
+            let (on, mut warnings, mut short) = (self.name(node), BTreeSet::new(), BTreeSet::new());
+            let notable =
+                known.failures.iter().filter(|it| !known.is_part_of_end(it) && !known.is_routine(it, served));
+            for ChildFailure { name, exit, at, kind } in notable {
+                let child = format!("the child process `{name}` on {on}");
+                let text = match (kind, self.excuses.at(node, *at)) {
+                    // That is the fault `oom-kill` itself.
+                    (_, true) if *exit == Exit::Signal(SIGKILL) => continue,
+                    (ChildKind::Worker, true) => {
+                        format!("{child} ended with {exit}{}", self.excuses.reason(node))
+                    }
+                    (ChildKind::Worker, false) => {
+                        format!("{UNTESTED}whether {child} is needed: it ended with {exit}")
+                    }
+                    _ => {
+                        short.insert(format!("`{name}` with {exit}"));
+                        continue;
+                    }
+                };
+                warnings.insert(format!("{text}; if it {ADVICE}"));
+            }
+            if !short.is_empty() {
+                let all = Vec::from_iter(short).join(", ");
+                warnings
+                    .insert(format!("child processes on {on} ended within a second: {all}; if one {ADVICE}"));
+            }
+            warnings.into_iter().for_each(|text| self.recorder.tell(plain("warning", None, text)));
         }
         Ok(())
     }

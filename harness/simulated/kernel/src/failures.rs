@@ -9,13 +9,13 @@ use crate::thread::Life;
 use crate::{Kernel, Program, Text, signal};
 
 const SIGINT: usize = 2;
-/// SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM, with which processes end each other on purpose.
-const ASKED: [u32; 5] = [1, 2, 3, 9, 15];
+/// SIGHUP, SIGINT, SIGQUIT and SIGTERM, which ask a process to end.
+const ASKED: [u32; 4] = [1, 2, 3, 15];
 /// The nanoseconds after which a process counts as a worker, and those within which a parent that cares has waited for it.
 const WORKER_AGE: u64 = 1_000_000_000;
 const HEARD_WITHIN: u64 = 200_000_000;
-/// The kinds of failure that a node keeps, for workers and for the others.
-const KEPT: usize = 8;
+/// The kinds of failure that a node keeps, for each kind of child.
+const KEPT: usize = 16;
 
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
@@ -27,14 +27,14 @@ struct Failure {
     at: u64,
 }
 
-/// The failures on each node since the engine last asked. Those of workers come second.
+/// The failures on each node since the engine last asked. Those of short copies come first, then those of short commands, then those of workers.
 #[repr(C)]
 #[derive(Debug)]
-pub(crate) struct Failures([[[Failure; KEPT]; 2]; NODES]);
+pub(crate) struct Failures([[[Failure; KEPT]; 3]; NODES]);
 
 impl Failures {
     pub const NONE: Failures =
-        Failures([[[Failure { name: Text::EMPTY, status: 0, at: 0 }; KEPT]; 2]; NODES]);
+        Failures([[[Failure { name: Text::EMPTY, status: 0, at: 0 }; KEPT]; 3]; NODES]);
 }
 
 impl Kernel {
@@ -62,7 +62,8 @@ impl Kernel {
         let at = core::mem::take(&mut dead.failed_at);
         let Some(node) = self.failures.0.get_mut(usize::from(dead.host)).filter(|_| at != 0) else { return };
         let is_unheard = self.now.saturating_sub(at) >= HEARD_WITHIN;
-        let all = &mut node[usize::from(dead.is_unattended || is_unheard || at - dead.born >= WORKER_AGE)];
+        let is_worker = dead.is_unattended || is_unheard || at - dead.born >= WORKER_AGE;
+        let all = &mut node[if is_worker { 2 } else { usize::from(dead.executed) }];
         let same = all.iter().position(|it| (it.name, it.status) == (dead.name, dead.status));
         let place = same.or(all.iter().position(|it| it.status == 0)).unwrap_or(KEPT - 1);
         all[place] = Failure { name: dead.name, status: dead.status, at };
@@ -83,10 +84,10 @@ impl Kernel {
                 self.enter_failure(process);
             }
         }
-        for (is_worker, all) in self.failures.0[node].iter_mut().enumerate() {
+        for (kind, all) in self.failures.0[node].iter_mut().enumerate() {
             if let Some(failure) = all.iter_mut().find(|it| it.status != 0) {
                 program.write(name, failure.name.bytes());
-                program.put_u64(facts, &[self.now.saturating_sub(failure.at), is_worker as u64]);
+                program.put_u64(facts, &[self.now.saturating_sub(failure.at), kind as u64]);
                 return core::mem::take(&mut failure.status).into();
             }
         }

@@ -196,7 +196,7 @@ pub mod own {
     #[doc(hidden)]
     pub const BACKOFF: u64 = 0x5351_0037;
     /// Takes another failure of a program's descendant: the node's place, 16 bytes for its name, and two numbers for its age in nanoseconds
-    /// and whether it was a worker. Returns its wait status, or 0 if there is none.
+    /// and its kind: 0 for a short copy, 1 for a short command, 2 for a worker. Returns its wait status, or 0 if there is none.
     #[doc(hidden)]
     pub const TAKE_FAILURE: u64 = 0x5351_0038;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.

@@ -128,6 +128,7 @@ impl Fault for OomKill {
             let first = choice as usize % programs.len().max(1);
             programs.rotate_left(first);
             deployment.excuses.begin_for_lost_process(on.id, node);
+            deployment.note_killed_child(node);
             if let Some(name) = processes(deployment, node)?.kill_child(&programs, choice)? {
                 children.push(format!("the child process `{name}`"));
             } else {

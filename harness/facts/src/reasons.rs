@@ -74,6 +74,7 @@ impl fmt::Display for Reason {
 /// The tag of [`Warning::Untested`].
 pub const UNTESTED: &str = "not tested: ";
 const BROKE: &str = "the run broke: ";
+const FAILED_CHILD: &str = "a child process failed: ";
 
 /// A warning of a run. Results store warnings as a list of strings, so the variant is a tag before the text. The tags are part of
 /// that format, and must not change.
@@ -83,6 +84,8 @@ pub enum Warning<'a> {
     Untested(&'a str),
     /// The error that has ended the run.
     Broke(&'a str),
+    /// A process below a program has failed, and no fault excuses that.
+    FailedChild(&'a str),
     Other(&'a str),
 }
 
@@ -91,7 +94,8 @@ impl<'a> Warning<'a> {
         let tagged = stored
             .strip_prefix(UNTESTED)
             .map(Warning::Untested)
-            .or(stored.strip_prefix(BROKE).map(Warning::Broke));
+            .or(stored.strip_prefix(BROKE).map(Warning::Broke))
+            .or(stored.strip_prefix(FAILED_CHILD).map(Warning::FailedChild));
         tagged.unwrap_or(Warning::Other(stored))
     }
 
@@ -106,6 +110,7 @@ impl fmt::Display for Warning<'_> {
         match self {
             Warning::Untested(what) => write!(f, "{UNTESTED}{what}"),
             Warning::Broke(error) => write!(f, "{BROKE}{error}"),
+            Warning::FailedChild(what) => write!(f, "{FAILED_CHILD}{what}"),
             Warning::Other(text) => f.write_str(text),
         }
     }

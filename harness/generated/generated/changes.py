@@ -204,7 +204,9 @@ def add_a_background_worker(dice: Dice, project: Project) -> None:
         "loop": f"while true; do {worker}; sleep 1; done",
     }
     command = starts[dice.pick("background", starts)]
-    project.roles["worker"] = {"command": f"ls missing 2> /dev/null; mkdir -p lock; {command}"}
+    project.roles["worker"] = {
+        "command": f"ls missing 2> /dev/null; mkdir -p lock; {command}"
+    }
 
 
 def refuse_the_lock_of_its_script(dice: Dice, project: Project) -> None:

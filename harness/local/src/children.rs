@@ -119,6 +119,11 @@ impl Children {
     }
 }
 
+/// Whether a process on a node is a clock's supervisor, or a fork of the init that has not yet become a program.
+pub(crate) fn is_own_name(name: &str) -> bool {
+    ["squall-clock", "squall-node"].contains(&name)
+}
+
 fn number<T: std::str::FromStr>(fields: &[String], place: usize) -> Option<T> {
     fields.get(place)?.parse().ok()
 }
@@ -198,8 +203,7 @@ impl Child {
             true => ChildKind::ShortCommand,
             false => ChildKind::ShortCopy,
         };
-        // A clock's supervisor is squall's own.
-        let is_foreign = !self.name.is_empty() && !self.name.starts_with("squall-");
+        let is_foreign = !self.name.is_empty() && !is_own_name(&self.name);
         is_foreign.then(|| Failure { name: self.name, status, ago: at.elapsed(), kind })
     }
 }

@@ -167,7 +167,9 @@ impl Init<'_> {
                 Ok(Answer::Done)
             }
             Request::KillAll => {
-                self.kill_all().map_err(Failed::at("killing every process")).map(|()| Answer::Done)
+                // Reported later, these deaths could be taken for those of the next start.
+                let killed = self.kill_all().and_then(|()| self.report_failures());
+                killed.map_err(Failed::at("killing every process")).map(|()| Answer::Done)
             }
             Request::StopAll => signal_all(Signal::SIGSTOP),
             Request::ContinueAll => signal_all(Signal::SIGCONT),

@@ -33,9 +33,9 @@ fn numbers(folder: &str) -> impl Iterator<Item = i32> + use<> {
         .filter_map(|it| it.ok()?.file_name().to_str()?.parse().ok())
 }
 
-/// A clock's supervisor is squall's own.
 fn is_foreign(pid: &i32) -> bool {
-    std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|it| !it.starts_with("squall-"))
+    std::fs::read_to_string(format!("/proc/{pid}/comm"))
+        .is_ok_and(|it| !crate::children::is_own_name(it.trim_end()))
 }
 
 /// The programs, followed by their living descendants.

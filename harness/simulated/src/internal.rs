@@ -102,3 +102,8 @@ pub fn has_edits(inputs: &Inputs, project: &std::path::Path) -> bool {
 pub fn is_only_of_test(inputs: &Inputs, path: &str) -> bool {
     inputs.only_of_test.contains(path)
 }
+
+/// Whether they have read it, and programs of the system have too.
+pub fn is_also_of_test(inputs: &Inputs, path: &str) -> bool {
+    inputs.also_of_test.contains(path)
+}

@@ -5,7 +5,8 @@ use squall_testing::Test;
 use crate::scripted::Scripted;
 
 const RUN: &str = "run campaign.yaml --provider simulated --seed 1 --warm-up 0s --time-limit 3s";
-const WARNING: &str = "whether the child process `sh` on n1 is needed: it ended with exit code 3";
+const DISK_FULL: &str = "schedule: [{at: 1s, for: 500ms, fault: disk-full}]";
+const WARNING: &str = "a child process failed: `sh` on n1 ended with exit code 3";
 
 pub fn tests() -> Vec<Test> {
     vec![
@@ -13,6 +14,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("failed_children_are_named_on_local", || workers("local")),
         Test::new("failed_children_that_a_shell_has_reaped_are_named", reaped),
         Test::new("failed_children_are_named_even_if_short_or_killed", short_or_killed),
+        Test::new("failed_children_include_the_daemons_of_a_set_up", of_a_set_up),
         Test::new("failed_children_are_not_named_for_tests_and_stops", harmless),
         Test::new("failed_children_are_named_with_the_fault_that_excuses_them", excused),
         Test::new("failed_children_include_crashes_on_local", crash_on_local),
@@ -55,19 +57,21 @@ fn reaped() {
 }
 
 fn short_or_killed() {
-    let short = "child processes on n1 ended within a second: `sh` with exit code 3";
     for (script, words) in [
-        ("while true; do sh -c 'exit 3'; sleep 15; done", short),
-        ("(sh -c 'sleep 0.1; exit 3'; echo ended) &", short),
-        ("while true; do (exit 3); sleep 0.5; done", short),
-        (
-            "while true; do sh -c 'sleep 1.2; kill -9 $$'; done",
-            "`sh` on n1 is needed: it ended with signal 9",
-        ),
+        ("while true; do sh -c 'exit 3'; sleep 15; done", WARNING),
+        ("(sh -c 'sleep 0.1; exit 3'; echo ended) &", WARNING),
+        ("while true; do (exit 3); sleep 0.5; done", WARNING),
+        ("while true; do sh -c 'sleep 1.2; kill -9 $$'; done", "`sh` on n1 ended with signal 9"),
     ] {
         let said = said("simulated", script, "");
         assert!(said.contains(words), "{script}: {said}");
     }
+}
+
+fn of_a_set_up() {
+    let keys = r#"setup: [{command: "setsid sh -c 'sleep 0.5; exit 3' > /dev/null 2>&1 & sleep 0.1"}]"#;
+    let said = Scripted::new("", keys).ends_with(0, crate::scripted::RUN).stderr;
+    assert!(said.contains(WARNING), "{said}");
 }
 
 fn harmless() {
@@ -77,18 +81,22 @@ fn harmless() {
         ["(exit 3); grep -q x /dev/null; yes | head -n 1", "sleep 1000 & sleep 0.2; kill $!", master]
     {
         let said = said("simulated", script, stop);
-        assert!(!said.contains("must stay up"), "{script}: {said}");
+        assert!(!said.contains("to fail a run on that"), "{script}: {said}");
     }
     for provider in ["simulated", "local"] {
         let said = said(provider, "sleep 1000 & sleep 1000", &stop.replace("stop", "kill"));
-        assert!(!said.contains("must stay up"), "{provider}: {said}");
+        assert!(!said.contains("to fail a run on that"), "{provider}: {said}");
     }
 }
 
 fn excused() {
     let script = "sh -c 'while echo 1 > state; do sleep 0.2; done; exit 3' &";
-    let said = said("simulated", script, "schedule: [{at: 1s, for: 500ms, fault: disk-full}]");
+    let said = said("simulated", script, DISK_FULL);
     assert!(said.contains("`sh` on n1 ended with exit code 3 after a fault of its disk"), "{said}");
+    let said = self::said("simulated", &script.replace("exit 3", "kill -9 $$"), DISK_FULL);
+    assert!(said.contains("`sh` on n1 ended with signal 9 after a fault of its disk"), "{said}");
+    let said = self::said("simulated", "sleep 1000 &", &DISK_FULL.replace("disk-full", "oom-kill"));
+    assert!(!said.contains("signal 9"), "{said}");
 }
 
 fn crash_on_local() {

@@ -40,6 +40,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("sham_fixes_by_what_a_probe_uses", what_a_probe_uses).nightly(),
         Test::new("sham_fixes_by_what_the_script_of_a_probe_reads", what_a_script_reads).nightly(),
         Test::new("sham_fixes_by_a_prepared_file", a_prepared_file).nightly(),
+        Test::new("sham_fixes_by_a_file_that_both_read", a_shared_file).nightly(),
+        Test::new("sham_fixes_by_a_loop_that_only_harsher_runs_show", a_loop).nightly(),
         Test::new("sham_fixes_by_a_script_that_outlives_its_worker", an_outlived_worker).nightly(),
         Test::new("sham_fixes_by_a_probe_between_hunts", a_probe_between_hunts).nightly(),
         Test::new("sham_fixes_by_a_probe_in_another_checkout", a_probe_in_another_checkout).nightly(),
@@ -183,11 +185,33 @@ fn a_prepared_file() {
     }
 }
 
+fn a_shared_file() {
+    let project = Scripted::new(". $here/app.env", "healed: {command: '. {dir}/app.env; test $MOST -gt 33'}");
+    project.write("app.env", "MOST=11");
+    let replay = measured(&project, RUN);
+    project.write("app.env", "MOST=55");
+    let said = explanation(&project, 0, &format!("{replay} --same-faults"));
+    assert!(said.contains("the test reads the changed `app.env` too"), "{said}");
+}
+
+fn a_loop() {
+    let worker =
+        "while last=$(date +%s%3N); sleep 0.2; do test $(($(date +%s%3N) - last)) -lt 1000 || exit 3; done";
+    let project = Scripted::new("exec sh $here/worker.sh", "vary: {nodes: [1]}");
+    project.write("worker.sh", worker);
+    project.write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 1s, for: 1500ms, fault: pause}]");
+    let replay =
+        measured(&project, "run campaign.yaml --provider simulated --seed 1 --warm-up 0s --time-limit 4s");
+    replace(&project, "worker.sh", "1000", "2500");
+    project.set_script("while true; do sh $here/worker.sh; done");
+    assert!(explanation(&project, 2, &replay).contains("a child process failed: `sh` on n1"));
+}
+
 fn an_outlived_worker() {
     let project = Scripted::new("exec sh -c 'sleep 1.5; exit 3'", "");
     let replay = measured(&project, &RUN.replace("1s", "3s"));
     project.set_script("sh -c 'sleep 1.5; exit 3'");
-    assert!(explanation(&project, 2, &replay).contains("whether the child process `sh` on n1 is needed"));
+    assert!(explanation(&project, 2, &replay).contains("a child process failed: `sh` on n1"));
 }
 
 fn a_probe_between_hunts() {

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use nix::libc::{SIGKILL, SIGPIPE};
 use squall_cluster::processes::{ChildFailure, ChildKind};
 use squall_cluster::{Exit, ExitEvent};
+use squall_facts::Warning;
 use squall_facts::notes::plain;
 
 use super::Deployment;
 use crate::Error;
-use crate::described::{UNTESTED, is_twin};
+use crate::described::is_twin;
 use crate::watch::tolerated::{SIGNALLED, WRAPPER_DELAY};
 
 /// Tools whose exit code is an answer. Scripts test and wait with them.
@@ -21,7 +22,7 @@ const QUESTIONS: &str = "[ cmp curl diff egrep expr false fgrep getent grep id k
 const STARTING: Duration = Duration::from_secs(3);
 /// A real node reports the end of a child up to so much later.
 const REPORT_DELAY: Duration = Duration::from_millis(200);
-const ADVICE: &str = "must stay up, list it under `programs`";
+const ADVICE: &str = "to fail a run on that, list it under `programs`, or its last log line under `trouble`";
 
 #[derive(Debug, Default)]
 pub(crate) struct FailedChildren {
@@ -35,7 +36,7 @@ struct OfNode {
     starts: Vec<Instant>,
     /// The beginning and the end of each stop or kill. Children may fail because their parent leaves.
     endings: Vec<(Instant, Option<Instant>)>,
-    /// The programs' own exits, which are reported elsewhere.
+    /// The programs' own exits and the kills of children by faults, which are reported elsewhere.
     exits: Vec<(Instant, Exit)>,
     error: Option<Error>,
 }
@@ -120,6 +121,18 @@ impl Deployment {
         self.failed_children.lock().entry(node).or_default().starts.push(Instant::now());
     }
 
+    /// The fault `oom-kill` is about to kill a process of this node.
+    #[doc(hidden)]
+    pub fn note_killed_child(&self, node: usize) {
+        self.collect_failed_children(node);
+        self.failed_children
+            .lock()
+            .entry(node)
+            .or_default()
+            .exits
+            .push((Instant::now(), Exit::Signal(SIGKILL)));
+    }
+
     pub(crate) fn begin_ending(&self, node: usize) -> Ending<'_> {
         self.collect_failed_children(node);
         let mut nodes = self.failed_children.lock();
@@ -128,7 +141,7 @@ impl Deployment {
         Ending { deployment: self, node, place: endings.len() - 1 }
     }
 
-    /// Gives each kind of failure of a worker a warning, and those of a node's short processes a common one.
+    /// Gives each kind of failure a warning.
     pub(crate) fn warn_of_failed_children(&self) -> Result<(), Error> {
         let served = *self.failed_children.served.get_or_init(Instant::now);
         for node in 0..self.nodes.len() {
@@ -136,32 +149,15 @@ impl Deployment {
             let mut nodes = self.failed_children.lock();
             let Some(known) = nodes.get_mut(&node) else { continue };
             known.error.take().map_or(Ok(()), Err)?;
-            let (on, mut warnings, mut short) = (self.name(node), BTreeSet::new(), BTreeSet::new());
             let notable =
                 known.failures.iter().filter(|it| !known.is_part_of_end(it) && !known.is_routine(it, served));
-            for ChildFailure { name, exit, at, kind } in notable {
-                let child = format!("the child process `{name}` on {on}");
-                let text = match (kind, self.excuses.at(node, *at)) {
-                    // That is the fault `oom-kill` itself.
-                    (_, true) if *exit == Exit::Signal(SIGKILL) => continue,
-                    (ChildKind::Worker, true) => {
-                        format!("{child} ended with {exit}{}", self.excuses.reason(node))
-                    }
-                    (ChildKind::Worker, false) => {
-                        format!("{UNTESTED}whether {child} is needed: it ended with {exit}")
-                    }
-                    _ => {
-                        short.insert(format!("`{name}` with {exit}"));
-                        continue;
-                    }
-                };
-                warnings.insert(format!("{text}; if it {ADVICE}"));
-            }
-            if !short.is_empty() {
-                let all = Vec::from_iter(short).join(", ");
-                warnings
-                    .insert(format!("child processes on {on} ended within a second: {all}; if one {ADVICE}"));
-            }
+            let warnings = BTreeSet::from_iter(notable.map(|ChildFailure { name, exit, at, .. }| {
+                let what = format!("`{name}` on {} ended with {exit}", self.name(node));
+                match self.excuses.at(node, *at) {
+                    true => format!("the child process {what}{}; {ADVICE}", self.excuses.reason(node)),
+                    false => Warning::FailedChild(&format!("{what}; {ADVICE}")).to_string(),
+                }
+            }));
             warnings.into_iter().for_each(|text| self.recorder.tell(plain("warning", None, text)));
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! Runs branches of a stored run, several at a time, and says which of them have its anomaly.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -104,6 +105,8 @@ fn doubt(result: &RunResult, ending: Ending, blindness: Option<String>) -> Optio
 /// Runs branches of one stored run.
 pub(super) struct Brancher<'a> {
     pub lab: Lab<'a>,
+    /// Those of all runs so far.
+    pub warnings: BTreeSet<String>,
     plan: RunPlan,
     sight: Sight,
     /// The kinds of fault that need no proven effect in any run, and those that need none in branches.
@@ -137,6 +140,7 @@ impl<'a> Brancher<'a> {
         lab.allow_until(Some(deadline(budget.time)));
         Ok(Brancher {
             lab,
+            warnings: BTreeSet::new(),
             plan: stored.plan.clone(),
             sight: Sight::of(stored, history),
             origin: origin(history),
@@ -168,8 +172,10 @@ impl<'a> Brancher<'a> {
             (at, branch(&self.plan, &self.plan, since_start, self.started))
         });
         let sight = self.sight.clone();
-        let count =
-            |at, trial, blindness| enough(Tried::of(at, trial, blindness, &self.sight, &self.optional));
+        let count = |at, trial: Trial, blindness| {
+            self.warnings.extend(trial.result.warnings.iter().cloned());
+            enough(Tried::of(at, trial, blindness, &self.sight, &self.optional))
+        };
         self.lab.stream(plans, Plans::Same, move |dir| sight.doubt(dir), count).await
     }
 
@@ -182,7 +188,8 @@ impl<'a> Brancher<'a> {
         // These can take far longer than the stored run, and must not be taken for hung.
         self.lab.pace = Pace::default();
         let (mut all, own) = (Vec::new(), sight.clone());
-        let count = |nth, trial, blindness| {
+        let count = |nth, trial: Trial, blindness| {
+            self.warnings.extend(trial.result.warnings.iter().cloned());
             all.push(Tried::of(nth, trial, blindness, sight, &self.unproven));
             false
         };

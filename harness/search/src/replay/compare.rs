@@ -9,7 +9,7 @@ use squall_campaign::internal::{
 };
 use squall_reports::text::inert;
 use squall_simulated::internal::{
-    Differences, Listings, Machine, hardware_random, is_only_of_test, real_counter,
+    Differences, Listings, Machine, hardware_random, is_also_of_test, is_only_of_test, real_counter,
 };
 use squall_simulated::{Gaps, Inputs, Summary, calls};
 
@@ -31,6 +31,8 @@ pub(super) struct Comparison {
     pub is_only_of_test: bool,
     /// A changed file that no program of the system reads, beside a change that may be a fix.
     pub edited_check: Option<String>,
+    /// A changed file that both the system and its test read.
+    pub edited_for_both: Option<String>,
     /// A changed key of the description that prepares files, which checks may read.
     pub preparation: Option<String>,
     /// Whether the description's `promises` have changed.
@@ -74,6 +76,11 @@ impl Comparison {
             all_edits.max_by_key(|it| is_only_a_check(stored, it.name)).map(|it| inert(it.name));
         Some(Comparison {
             edited_check,
+            edited_for_both: inputs
+                .iter()
+                .flat_map(edited)
+                .find(|it| it.is_also_of_test)
+                .map(|it| inert(it.name)),
             preparation: changed_preparation(stored, again),
             same: before == now,
             weakened: weakened_key(stored, again, |file| {
@@ -158,7 +165,11 @@ fn unknown((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
         before.files.get(*path).map_or_else(|| known.contains(&(name(path), it)), |own| own == *it)
     };
     let unknown = now.files.iter().filter(move |it| !is_known(it));
-    unknown.map(|(path, _)| Edit { name: name(path), is_of_system: !is_only_of_test(now, path) })
+    unknown.map(|(path, _)| Edit {
+        name: name(path),
+        is_of_system: !is_only_of_test(now, path),
+        is_also_of_test: is_also_of_test(now, path),
+    })
 }
 
 /// The files that a later run has read with other content. One that is only new, such as a tool that a script now calls, is no edit.
@@ -172,7 +183,11 @@ fn removed((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
     let names = BTreeSet::from_iter(now.files.keys().map(|path| name(path)));
     let gone =
         before.files.keys().filter(move |path| !names.contains(name(path)) && !Path::new(path).exists());
-    gone.map(|path| Edit { name: name(path), is_of_system: !is_only_of_test(before, path) })
+    gone.map(|path| Edit {
+        name: name(path),
+        is_of_system: !is_only_of_test(before, path),
+        is_also_of_test: is_also_of_test(before, path),
+    })
 }
 
 /// Whether a later run has read new files, and only its test has.
@@ -197,6 +212,7 @@ fn only_tests_name(inputs: &Inputs, file: &str) -> bool {
 struct Edit<'a> {
     name: &'a str,
     is_of_system: bool,
+    is_also_of_test: bool,
 }
 
 /// A check that has changed, if only such files have.

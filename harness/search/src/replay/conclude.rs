@@ -1,5 +1,6 @@
 //! What a replay does after it has repeated a simulated failure: it measures the failure, or searches for it.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -21,6 +22,9 @@ use crate::run::stored::{findings, history};
 const TIME: Duration = Duration::from_secs(300);
 /// The same if they cannot show that the failure is gone, but only that it is not.
 const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
+
+/// The checks that fail when a program ends.
+const OF_PROGRAMS: [&str; 2] = ["exits", "recovery"];
 
 /// A client may hold both the code under test and its checks.
 const SAME_FAULTS: &str = "if the system need not survive such a run, add --same-faults";
@@ -151,6 +155,7 @@ impl Replay<'_> {
         if search.shows_gone() && !is_foreign && !self.options.same_faults {
             harsher = stronger::search(&mut brancher, &self.stored, budget.time, self.observer).await?;
         }
+        let warnings_nearby = std::mem::take(&mut brancher.warnings);
         // No run can be stored any more, and a failure may lack its run without faults.
         if self.runs.is_interrupted() {
             (harsher.same, harsher.other, search.other) = (None, None, None);
@@ -196,7 +201,17 @@ impl Replay<'_> {
             .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
         let hidden = hidden.or(harsher.doubt.map(|why| format!("{}\n{SAME_FAULTS}", shorten(&why, 300))));
         let warnings = self.summary.runs.iter().flat_map(|run| &run.warnings);
-        let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
+        let is_new = |it: &&String| !self.stored.result.warnings.contains(it);
+        let children = warnings.clone().chain(&warnings_nearby).filter(is_new);
+        let children =
+            BTreeSet::from_iter(children.filter(|it| matches!(Warning::read(it), Warning::FailedChild(_))));
+        let children = Vec::from_iter(children.into_iter().map(|it| squall_reports::text::inert(it)));
+        let has_lost_a_program =
+            self.stored.findings().iter().any(|(check, _)| OF_PROGRAMS.contains(&&**check));
+        let outlived = children.first().filter(|_| has_lost_a_program);
+        let outlived = outlived
+            .map(|child| format!("a script may only outlive what failed before, because now {child}"));
+        let mut new = warnings.filter(is_new);
         let untested = new.find_map(|it| Warning::read(it).untested());
         let untested = untested.map(|what| format!("less is tested than before: {what}"));
         let weakened = self.comparison.as_ref().and_then(|it| it.weakened.as_ref()).map(|what| {
@@ -212,6 +227,8 @@ impl Replay<'_> {
             Some(
                 "it was found on another kind of machine. Verify the fix there, or first measure the faulty program here with `--nearby 200`",
             )
+        } else if outlived.is_some() {
+            outlived.as_deref()
         } else if untested.is_some() {
             untested.as_deref()
         } else if !changed {
@@ -228,10 +245,11 @@ impl Replay<'_> {
             let chance = "that may be chance. Allow more runs with `--nearby` and `--time-limit`, also for the faulty program";
             (!search.shows_gone()).then_some(chance)
         };
+        let children = String::from_iter(children.iter().map(|it| format!("\nwarning: {it}")));
         Ok(match (other, doubt) {
             (None, None) => {
                 let warning = self.comparison.as_ref().and_then(changed_test).unwrap_or_default();
-                (Conclusion::Gone, format!("the failure is gone: {evidence}{warning}"))
+                (Conclusion::Gone, format!("the failure is gone: {evidence}{warning}{children}"))
             }
             (None, Some(doubt)) => (Conclusion::CannotTell, format!("cannot tell: {evidence}, but {doubt}")),
             (Some(command), doubt) => {
@@ -253,7 +271,7 @@ impl Replay<'_> {
     }
 }
 
-/// A line that warns of changed files which only the test reads.
+/// Lines that warn of changed files which the test reads.
 fn changed_test(comparison: &Comparison) -> Option<String> {
     let unread = match &comparison.edited_check {
         _ if comparison.is_only_of_test => Some("the changed files".to_owned()),
@@ -264,8 +282,11 @@ fn changed_test(comparison: &Comparison) -> Option<String> {
     let prepared = prepared.map(|key| {
         format!("a check may read files that the change in `{}` affects", squall_reports::text::inert(key))
     });
+    let shared =
+        comparison.edited_for_both.as_ref().map(|file| format!("the test reads the changed `{file}` too"));
     let warn = |why| format!("\nwarning: {why}; that is no fix if the test now checks less");
-    Some(String::from_iter(unread.into_iter().chain(prepared).map(warn))).filter(|it| !it.is_empty())
+    Some(String::from_iter(unread.into_iter().chain(shared).chain(prepared).map(warn)))
+        .filter(|it| !it.is_empty())
 }
 
 fn command(run: &Path) -> String {

@@ -50,8 +50,10 @@ impl Kernel {
     pub(crate) fn note_failure(&mut self, process: usize, status: u32) {
         self.note_background(process);
         let dead = &mut self.processes[process];
-        if dead.is_of_system() && usize::from(dead.parent) != FIRST && status != 0 && !ASKED.contains(&status)
-        {
+        // A set-up may leave a daemon behind. What else a command has started is killed with it.
+        let is_left_behind = dead.is_watched && dead.is_unattended && status != signal::KILL as u32;
+        let is_child = (dead.is_of_program || is_left_behind) && usize::from(dead.parent) != FIRST;
+        if is_child && status != 0 && !ASKED.contains(&status) {
             dead.failed_at = self.now.max(1);
         }
     }

@@ -34,6 +34,9 @@ pub struct Inputs {
     /// Those of `files` that no program of the system has read.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) only_of_test: BTreeSet<String>,
+    /// Those that both its system and its test have read.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) also_of_test: BTreeSet<String>,
     /// The `PATH` of its programs.
     #[serde(default)]
     pub(crate) path: String,
@@ -193,10 +196,13 @@ impl Recorder {
         {
             let name = path.to_string_lossy().into_owned();
             let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
-            if by_system {
-                self.inputs.only_of_test.remove(&name);
-            } else if is_new {
-                self.inputs.only_of_test.insert(name.clone());
+            let Inputs { only_of_test, also_of_test, .. } = &mut self.inputs;
+            let is_shared =
+                if by_system { only_of_test.remove(&name) } else { !is_new && !only_of_test.contains(&name) };
+            if is_shared {
+                also_of_test.insert(name.clone());
+            } else if is_new && !by_system {
+                only_of_test.insert(name.clone());
             }
             if is_new && self.is_exposed && !self.is_squall(&about) && is_uncontrolled(&path, through, &about)
             {

@@ -75,6 +75,7 @@ impl fmt::Display for Reason {
 pub const UNTESTED: &str = "not tested: ";
 const BROKE: &str = "the run broke: ";
 const FAILED_CHILD: &str = "a child process failed: ";
+const FAILED_AT_START: &str = "a short command failed during a start: ";
 
 /// A warning of a run. Results store warnings as a list of strings, so the variant is a tag before the text. The tags are part of
 /// that format, and must not change.
@@ -86,6 +87,8 @@ pub enum Warning<'a> {
     Broke(&'a str),
     /// A process below a program has failed, and no fault excuses that.
     FailedChild(&'a str),
+    /// The same for a short one during its program's start, where a script may expect that.
+    FailedAtStart(&'a str),
     Other(&'a str),
 }
 
@@ -95,7 +98,8 @@ impl<'a> Warning<'a> {
             .strip_prefix(UNTESTED)
             .map(Warning::Untested)
             .or(stored.strip_prefix(BROKE).map(Warning::Broke))
-            .or(stored.strip_prefix(FAILED_CHILD).map(Warning::FailedChild));
+            .or(stored.strip_prefix(FAILED_CHILD).map(Warning::FailedChild))
+            .or(stored.strip_prefix(FAILED_AT_START).map(Warning::FailedAtStart));
         tagged.unwrap_or(Warning::Other(stored))
     }
 
@@ -111,6 +115,7 @@ impl fmt::Display for Warning<'_> {
             Warning::Untested(what) => write!(f, "{UNTESTED}{what}"),
             Warning::Broke(error) => write!(f, "{BROKE}{error}"),
             Warning::FailedChild(what) => write!(f, "{FAILED_CHILD}{what}"),
+            Warning::FailedAtStart(what) => write!(f, "{FAILED_AT_START}{what}"),
             Warning::Other(text) => f.write_str(text),
         }
     }

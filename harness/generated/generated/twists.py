@@ -190,7 +190,7 @@ TWISTS: dict[str, Twist] = {
         {**OWN, **SCHEDULED},
         prepare=changes.add_a_background_worker,
         change=changes.refuse_the_lock_of_its_script,
-        named="a child process failed: `sh` on worker ended with exit code 3",
+        named="failed.*: `sh` on worker ended with exit code 3",
         weight=1,
     ),
     "ends-before-its-probe": Twist(

@@ -11,6 +11,7 @@ mod listings;
 mod properties;
 mod stronger;
 mod study;
+mod suspects;
 mod variants;
 
 use std::num::NonZero;

@@ -6,7 +6,7 @@ use crate::scripted::Scripted;
 
 const RUN: &str = "run campaign.yaml --provider simulated --seed 1 --warm-up 0s --time-limit 3s";
 const DISK_FULL: &str = "schedule: [{at: 1s, for: 500ms, fault: disk-full}]";
-const WARNING: &str = "a child process failed: `sh` on n1 ended with exit code 3";
+const WARNING: &str = ": `sh` on n1 ended with exit code 3";
 
 pub fn tests() -> Vec<Test> {
     vec![
@@ -15,6 +15,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("failed_children_that_a_shell_has_reaped_are_named", reaped),
         Test::new("failed_children_are_named_even_if_short_or_killed", short_or_killed),
         Test::new("failed_children_include_the_daemons_of_a_set_up", of_a_set_up),
+        Test::new("failed_children_are_named_beside_a_job", beside_a_job),
         Test::new("failed_children_are_not_named_for_tests_and_stops", harmless),
         Test::new("failed_children_are_named_with_the_fault_that_excuses_them", excused),
         Test::new("failed_children_include_crashes_on_local", crash_on_local),
@@ -72,6 +73,15 @@ fn of_a_set_up() {
     let keys = r#"setup: [{command: "setsid sh -c 'sleep 0.5; exit 3' > /dev/null 2>&1 & sleep 0.1"}]"#;
     let said = Scripted::new("", keys).ends_with(0, crate::scripted::RUN).stderr;
     assert!(said.contains(WARNING), "{said}");
+}
+
+fn beside_a_job() {
+    let project = Scripted::new("", "");
+    let programs = r#"[{name: app, command: "while true; do sh -c 'sleep 0.4; kill -9 $$'; done"}, {name: job, command: sleep 0.5}]"#;
+    let role = format!("{{restart: always, programs: {programs}, ready: {{command: ['true']}}}}");
+    project.write("target.yaml", format!("name: app\nroles: {{node: {role}}}"));
+    let said = project.ends_with(0, &crate::scripted::RUN.replace(" --nodes 1", "")).stderr;
+    assert!(said.contains("`sh` on node ended with signal 9"), "{said}");
 }
 
 fn harmless() {

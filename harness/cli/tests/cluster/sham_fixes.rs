@@ -197,14 +197,33 @@ fn a_shared_file() {
 fn a_loop() {
     let worker =
         "while last=$(date +%s%3N); sleep 0.2; do test $(($(date +%s%3N) - last)) -lt 1000 || exit 3; done";
-    let project = Scripted::new("exec sh $here/worker.sh", "vary: {nodes: [1]}");
-    project.write("worker.sh", worker);
-    project.write("campaign.yaml", "targets: [target.yaml]\nschedule: [{at: 1s, for: 1500ms, fault: pause}]");
-    let replay =
-        measured(&project, "run campaign.yaml --provider simulated --seed 1 --warm-up 0s --time-limit 4s");
-    replace(&project, "worker.sh", "1000", "2500");
-    project.set_script("while true; do sh $here/worker.sh; done");
-    assert!(explanation(&project, 2, &replay).contains("a child process failed: `sh` on n1"));
+    let in_a_loop = "while true; do sh $here/worker.sh; done";
+    for (exit, before, after, code, words) in [
+        ("exit 3", "exec sh $here/worker.sh", in_a_loop, 2, "a child process failed: `sh` on n1"),
+        ("exit 3", "sh $here/worker.sh || exit 1", in_a_loop, 2, "a child process failed: `sh` on n1"),
+        (
+            "exit 0",
+            "exec sh $here/worker.sh",
+            "sh $here/worker.sh &",
+            0,
+            "in some run, not tested: whether the child",
+        ),
+    ] {
+        let project = Scripted::new(before, "vary: {nodes: [1]}");
+        project.write("worker.sh", worker.replace("exit 3", exit));
+        project.write(
+            "campaign.yaml",
+            "targets: [target.yaml]\nschedule: [{at: 1s, for: 1500ms, fault: pause}]",
+        );
+        let replay = measured(
+            &project,
+            "run campaign.yaml --provider simulated --seed 1 --warm-up 0s --time-limit 4s",
+        );
+        replace(&project, "worker.sh", "1000", "2500");
+        project.set_script(after);
+        let said = explanation(&project, code, &replay);
+        assert!(said.contains(words), "{before}: {said}");
+    }
 }
 
 fn an_outlived_worker() {

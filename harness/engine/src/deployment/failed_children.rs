@@ -15,10 +15,10 @@ use crate::Error;
 use crate::described::is_twin;
 use crate::watch::tolerated::{SIGNALLED, WRAPPER_DELAY};
 
-/// Tools whose exit code is an answer. Scripts test and wait with them.
-const QUESTIONS: &str = "[ cmp curl diff egrep expr false fgrep getent grep id kill ls mountpoint mysqladmin nc pg_isready pgrep pidof \
-                         ping pkill ps readlink stat stty test tput tty wget which";
-/// For so long after a start, a short copy that fails is taken for a subshell with which a script tests something.
+/// Tools whose exit code is an answer. Scripts test, wait and tidy up with them.
+const QUESTIONS: &str = "[ cmp curl diff egrep expr false fgrep getent grep id kill ln ls mkdir mountpoint mysqladmin nc pg_isready pgrep pidof \
+                         ping pkill ps readlink rm rmdir stat stty test tput tty wget which";
+/// For so long after a restart, a script may still be preparing its program.
 const STARTING: Duration = Duration::from_secs(3);
 /// A real node reports the end of a child up to so much later.
 const REPORT_DELAY: Duration = Duration::from_millis(200);
@@ -42,14 +42,14 @@ struct OfNode {
 }
 
 impl OfNode {
-    /// Whether it is part of the end of a program. A container's processes are killed when its first one ends.
+    /// Whether it is part of the end of a program.
     fn is_part_of_end(&self, &ChildFailure { at, exit, .. }: &ChildFailure) -> bool {
         let as_code = match exit {
             Exit::Signal(signal) => Exit::Code(SIGNALLED + signal),
             code => code,
         };
         let is_passed_on = |&(then, own): &(Instant, Exit)| {
-            (own == as_code || exit == Exit::Signal(SIGKILL)) && then.max(at) - then.min(at) < WRAPPER_DELAY
+            [exit, as_code].contains(&own) && then.max(at) - then.min(at) < WRAPPER_DELAY
         };
         self.endings.iter().any(|(begin, end)| {
             *begin <= at && end.is_none_or(|end| at <= end + REPORT_DELAY && !self.has_started(end, at))
@@ -60,14 +60,17 @@ impl OfNode {
         self.starts.iter().any(|it| (after..=until).contains(it))
     }
 
+    fn is_starting(&self, at: Instant, served: Instant) -> bool {
+        at < served || self.starts.iter().any(|start| (*start..*start + STARTING).contains(&at))
+    }
+
     /// Whether a script fails like this when all is well.
     fn is_routine(&self, failure: &ChildFailure, served: Instant) -> bool {
-        let is_early = |start: &Instant| *start <= failure.at && failure.at < *start + STARTING;
         match failure.kind {
             ChildKind::Worker => false,
             _ if failure.exit == Exit::Signal(SIGPIPE) && failure.kind == ChildKind::ShortCommand => true,
             ChildKind::ShortCommand => QUESTIONS.split(' ').any(|it| it == failure.name),
-            ChildKind::ShortCopy => failure.at < served || self.starts.iter().any(is_early),
+            ChildKind::ShortCopy => self.is_starting(failure.at, served),
         }
     }
 }
@@ -79,12 +82,6 @@ impl FailedChildren {
 
     pub fn note_served(&self) {
         self.served.get_or_init(Instant::now);
-    }
-
-    pub fn note_exit(&self, event: &ExitEvent, node: usize) {
-        if !event.expected {
-            self.lock().entry(node).or_default().exits.push((event.at, event.exit));
-        }
     }
 }
 
@@ -121,6 +118,20 @@ impl Deployment {
         self.failed_children.lock().entry(node).or_default().starts.push(Instant::now());
     }
 
+    /// A program has ended, and may have passed on the failure of a child.
+    pub(crate) fn note_exit_of_parent(&self, node: usize, event: &ExitEvent) {
+        if event.expected {
+            return;
+        }
+        // The end of a container kills its other processes.
+        let is_container = self
+            .target
+            .described()
+            .is_some_and(|it| it.hosts().get(node).is_some_and(|host| host.container.is_some()));
+        let exits = [event.exit].into_iter().chain(is_container.then_some(Exit::Signal(SIGKILL)));
+        self.failed_children.lock().entry(node).or_default().exits.extend(exits.map(|it| (event.at, it)));
+    }
+
     /// The fault `oom-kill` is about to kill a process of this node.
     #[doc(hidden)]
     pub fn note_killed_child(&self, node: usize) {
@@ -151,11 +162,14 @@ impl Deployment {
             known.error.take().map_or(Ok(()), Err)?;
             let notable =
                 known.failures.iter().filter(|it| !known.is_part_of_end(it) && !known.is_routine(it, served));
-            let warnings = BTreeSet::from_iter(notable.map(|ChildFailure { name, exit, at, .. }| {
-                let what = format!("`{name}` on {} ended with {exit}", self.name(node));
-                match self.excuses.at(node, *at) {
-                    true => format!("the child process {what}{}; {ADVICE}", self.excuses.reason(node)),
-                    false => Warning::FailedChild(&format!("{what}; {ADVICE}")).to_string(),
+            let warnings = BTreeSet::from_iter(notable.map(|it| {
+                let what = format!("`{}` on {} ended with {}", it.name, self.name(node), it.exit);
+                if self.excuses.at(node, it.at) {
+                    format!("the child process {what}{}; {ADVICE}", self.excuses.reason(node))
+                } else if it.kind != ChildKind::Worker && known.is_starting(it.at, served) {
+                    Warning::FailedAtStart(&format!("{what}; {ADVICE}")).to_string()
+                } else {
+                    Warning::FailedChild(&format!("{what}; {ADVICE}")).to_string()
                 }
             }));
             warnings.into_iter().for_each(|text| self.recorder.tell(plain("warning", None, text)));

@@ -96,7 +96,7 @@ impl NodeWatch {
         let node = &deployment.nodes[index];
         event.expected |= deployment.own_exits.is_part_of_stop(index, &event);
         deployment.lives[index].end(event.at);
-        deployment.failed_children.note_exit(&event, index);
+        deployment.note_exit_of_parent(index, &event);
         let (ending, serves) = (self.ending(&event), self.all.served.load(Ordering::Relaxed));
         let fate = deployment.fate(index, &event, serves, self.all.room.is_short());
         let cause = self.record(&event, fate, serves);

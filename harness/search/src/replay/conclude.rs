@@ -1,6 +1,5 @@
 //! What a replay does after it has repeated a simulated failure: it measures the failure, or searches for it.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use squall_simulated::Summary;
 use super::branches::Brancher;
 use super::compare::Comparison;
 use super::fix::{self, Conclusion, Search};
+use super::suspects::Suspects;
 use super::{RUNS, Replay, stronger, study};
 use crate::run::stored::{findings, history};
 
@@ -22,9 +22,6 @@ use crate::run::stored::{findings, history};
 const TIME: Duration = Duration::from_secs(300);
 /// The same if they cannot show that the failure is gone, but only that it is not.
 const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
-
-/// The checks that fail when a program ends.
-const OF_PROGRAMS: [&str; 2] = ["exits", "recovery"];
 
 /// A client may hold both the code under test and its checks.
 const SAME_FAULTS: &str = "if the system need not survive such a run, add --same-faults";
@@ -201,17 +198,9 @@ impl Replay<'_> {
             .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
         let hidden = hidden.or(harsher.doubt.map(|why| format!("{}\n{SAME_FAULTS}", shorten(&why, 300))));
         let warnings = self.summary.runs.iter().flat_map(|run| &run.warnings);
-        let is_new = |it: &&String| !self.stored.result.warnings.contains(it);
-        let children = warnings.clone().chain(&warnings_nearby).filter(is_new);
-        let children =
-            BTreeSet::from_iter(children.filter(|it| matches!(Warning::read(it), Warning::FailedChild(_))));
-        let children = Vec::from_iter(children.into_iter().map(|it| squall_reports::text::inert(it)));
-        let has_lost_a_program =
-            self.stored.findings().iter().any(|(check, _)| OF_PROGRAMS.contains(&&**check));
-        let outlived = children.first().filter(|_| has_lost_a_program);
-        let outlived = outlived
-            .map(|child| format!("a script may only outlive what failed before, because now {child}"));
-        let mut new = warnings.filter(is_new);
+        let suspects = Suspects::among(warnings.clone().chain(&warnings_nearby), &self.stored);
+        let outlived = suspects.doubt();
+        let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
         let untested = new.find_map(|it| Warning::read(it).untested());
         let untested = untested.map(|what| format!("less is tested than before: {what}"));
         let weakened = self.comparison.as_ref().and_then(|it| it.weakened.as_ref()).map(|what| {
@@ -245,11 +234,10 @@ impl Replay<'_> {
             let chance = "that may be chance. Allow more runs with `--nearby` and `--time-limit`, also for the faulty program";
             (!search.shows_gone()).then_some(chance)
         };
-        let children = String::from_iter(children.iter().map(|it| format!("\nwarning: {it}")));
         Ok(match (other, doubt) {
             (None, None) => {
                 let warning = self.comparison.as_ref().and_then(changed_test).unwrap_or_default();
-                (Conclusion::Gone, format!("the failure is gone: {evidence}{warning}{children}"))
+                (Conclusion::Gone, format!("the failure is gone: {evidence}{warning}{}", suspects.lines()))
             }
             (None, Some(doubt)) => (Conclusion::CannotTell, format!("cannot tell: {evidence}, but {doubt}")),
             (Some(command), doubt) => {

@@ -29,6 +29,10 @@ pub struct ChildFailure {
     pub at: Instant,
     /// What it was to its parent.
     pub kind: ChildKind,
+    /// The process id of its program; 0 if it has none, or that is not known.
+    pub program: u32,
+    /// For how long that had run by then.
+    pub program_age: Duration,
 }
 
 /// Tells the processes that may be needed from those whose failure may be an answer.
@@ -42,14 +46,11 @@ pub enum ChildKind {
     ShortCopy,
 }
 
-impl ChildFailure {
-    /// `status` is as `wait` gives it.
-    pub fn new(name: &str, status: i32, ago: Duration, kind: ChildKind) -> Self {
-        let exit = match status & 0x7f {
-            0 => Exit::Code(status >> 8 & 0xff),
-            signal => Exit::Signal(signal),
-        };
-        ChildFailure { name: name.to_owned(), exit, at: Instant::now() - ago, kind }
+/// The exit that a status of `wait` stands for.
+pub fn exit_of(status: i32) -> Exit {
+    match status & 0x7f {
+        0 => Exit::Code(status >> 8 & 0xff),
+        signal => Exit::Signal(signal),
     }
 }
 

@@ -326,7 +326,6 @@ impl Deployment {
             self.excuses.note_fresh_start(node);
         }
         for program in starting {
-            self.note_start_of_children(node);
             self.lives[node].begin();
             self.nodes[node].start(&program).await?;
         }

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use nix::sys::socket::{setsockopt, sockopt};
 use nix::sys::time::{TimeVal, TimeValLike};
-use squall_cluster::processes::ChildFailure;
 use squall_cluster::{Error, Exit};
 use tokio::sync::oneshot;
 
@@ -27,7 +26,7 @@ type Reply = (Result<Answer, Failed>, Vec<OwnedFd>);
 #[derive(Debug)]
 pub(crate) enum NodeEvent {
     /// A process below a program has failed.
-    ChildFailed(ChildFailure),
+    ChildFailed(crate::children::Failure),
     /// A program is about to `exec`; its process id as the harness's machine numbers it.
     Hello {
         /// Which program.
@@ -171,10 +170,7 @@ impl Channel {
                 let exit = code.map_or(Exit::Signal(signal), Exit::Code);
                 observer.observe(NodeEvent::Exited { token, exit, at: Instant::now() });
             }
-            Ok(FromNode::ChildFailed(it)) => {
-                observer
-                    .observe(NodeEvent::ChildFailed(ChildFailure::new(&it.name, it.status, it.ago, it.kind)));
-            }
+            Ok(FromNode::ChildFailed(it)) => observer.observe(NodeEvent::ChildFailed(it)),
             Ok(FromNode::Ready { .. } | FromNode::Failed(_)) | Err(_) => {
                 tracing::warn!(node = self.name, "unexpected message from the node's init");
             }

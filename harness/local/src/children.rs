@@ -2,13 +2,13 @@
 //! keeps a descriptor of each process. It misses one that is born and reaped between two looks. Before Linux 6.15 it sees only those that
 //! are still zombies at a look, such as orphans.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::{Deserialize, Serialize};
-use squall_cluster::processes::ChildKind;
+use squall_cluster::processes::{ChildFailure, ChildKind, exit_of};
 
 use crate::usage::{processes, stat};
 
@@ -33,23 +33,43 @@ const EXIT_STATUS: usize = 49;
 /// A process that has failed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Failure {
-    pub name: String,
+    name: String,
     /// As `wait` gives it.
-    pub status: i32,
-    pub ago: Duration,
-    pub kind: ChildKind,
+    status: i32,
+    ago: Duration,
+    kind: ChildKind,
+    /// That of its program, if it is known.
+    pub token: Option<u64>,
+    program_age: Duration,
+}
+
+impl Failure {
+    /// `program` is the process id for its token.
+    pub fn of_program(self, program: u32) -> ChildFailure {
+        let Failure { name, status, ago, kind, program_age, .. } = self;
+        ChildFailure { name, exit: exit_of(status), at: Instant::now() - ago, kind, program, program_age }
+    }
+}
+
+/// A program or a command that the init has started.
+#[derive(Clone, Copy)]
+pub(crate) struct Root {
+    pub token: u64,
+    pub is_program: bool,
+    pub started: Instant,
 }
 
 /// What the init has started itself.
 pub(crate) struct Roots<'a> {
-    /// By process id, whether it is a program and no command.
-    pub started: &'a dyn Fn(i32) -> Option<bool>,
+    /// By process id.
+    pub started: &'a HashMap<i32, Root>,
     /// The init of a container, which adopts its orphans.
     pub inner_init: Option<i32>,
 }
 
 struct Child {
     handle: OwnedFd,
+    root: Option<Root>,
     name: String,
     parent: i32,
     seen: Instant,
@@ -84,7 +104,7 @@ impl Children {
         let mut room = WATCHED_MAX.saturating_sub(self.all.values().flatten().count());
         for pid in &present {
             if !self.all.contains_key(pid) && room > 0 {
-                let child = self.is_below_program(*pid, roots).then(|| Child::open(*pid)).flatten();
+                let child = roots.watch(*pid);
                 room -= usize::from(child.is_some());
                 self.all.insert(*pid, child);
             }
@@ -98,24 +118,26 @@ impl Children {
         self.all.retain(|pid, child| child.is_some() || present.contains(pid));
         failures
     }
+}
 
-    /// A daemon whose origin is lost counts as a program's.
-    fn is_below_program(&self, pid: i32, roots: &Roots<'_>) -> bool {
-        if (roots.started)(pid).is_some() || roots.inner_init == Some(pid) {
-            return false;
-        }
-        let mut at = pid;
-        loop {
-            let fields = stat(at);
-            let Some((parent, session)) = number(&fields, PARENT).zip(number(&fields, SESSION)) else {
-                return true;
-            };
-            match (roots.started)(session).or((roots.started)(parent)) {
-                Some(is_program) => return is_program,
-                None if parent <= 1 => return true,
-                None => at = parent,
+impl Roots<'_> {
+    /// Begins to watch a process, unless it is one of these or below a command. A daemon whose origin is lost counts as a program's.
+    fn watch(&self, pid: i32) -> Option<Child> {
+        let root = self.above(pid);
+        let is_root = self.started.contains_key(&pid) || self.inner_init == Some(pid);
+        (!is_root && root.is_none_or(|it| it.is_program)).then(|| Child::open(pid, root))?
+    }
+
+    fn above(&self, mut pid: i32) -> Option<Root> {
+        while pid > 1 {
+            let fields = stat(pid);
+            let (parent, session) = number(&fields, PARENT).zip(number(&fields, SESSION))?;
+            if let Some(root) = self.started.get(&session).or(self.started.get(&parent)) {
+                return Some(*root);
             }
+            pid = parent;
         }
+        None
     }
 }
 
@@ -134,7 +156,7 @@ fn ignores_interrupts(fields: &[String]) -> bool {
 }
 
 impl Child {
-    fn open(pid: i32) -> Option<Child> {
+    fn open(pid: i32, root: Option<Root>) -> Option<Child> {
         // SAFETY: takes no memory.
         let handle = unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) };
         // SAFETY: a new descriptor that belongs to nobody else.
@@ -142,6 +164,7 @@ impl Child {
         let parent = number(&stat(pid), PARENT)?;
         Some(Child {
             handle,
+            root,
             name: String::new(),
             parent,
             seen: Instant::now(),
@@ -203,7 +226,9 @@ impl Child {
             true => ChildKind::ShortCommand,
             false => ChildKind::ShortCopy,
         };
+        let (token, program_age) =
+            (self.root.map(|it| it.token), at - self.root.map_or(self.seen, |it| it.started));
         let is_foreign = !self.name.is_empty() && !is_own_name(&self.name);
-        is_foreign.then(|| Failure { name: self.name, status, ago: at.elapsed(), kind })
+        is_foreign.then(|| Failure { name: self.name, status, ago: at.elapsed(), kind, token, program_age })
     }
 }

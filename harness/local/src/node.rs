@@ -153,9 +153,14 @@ impl Observer for ProcessTable {
                 }
             }
             NodeEvent::Exited { token, exit, at } => self.ended(token, exit, at),
-            NodeEvent::ChildFailed(new) => {
-                let all = &mut self.state().failures;
-                all.retain(|it| (&it.name, it.exit, it.kind) != (&new.name, new.exit, new.kind));
+            NodeEvent::ChildFailed(failure) => {
+                let mut state = self.state();
+                let program =
+                    failure.token.and_then(|token| state.processes.get(&token)).map_or(0, |it| it.pid);
+                let (all, new) = (&mut state.failures, failure.of_program(program));
+                all.retain(|it| {
+                    (&it.name, it.exit, it.kind, it.program) != (&new.name, new.exit, new.kind, new.program)
+                });
                 if all.iter().filter(|it| it.kind == new.kind).count() < FAILURES {
                     all.push(new);
                 }

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::path::Path;
+use std::time::Instant;
 
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -13,7 +14,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::unistd::Pid;
 
-use crate::children::{Children, Roots};
+use crate::children::{Children, Root, Roots};
 use crate::protocol::{self, Answer, Failed, FromNode, NodePlan, Plan, Request, Spawn, ToNode};
 use crate::spaces::{self, Spaces};
 use crate::view::{self, View};
@@ -79,8 +80,8 @@ struct Init<'a> {
     harness: BorrowedFd<'a>,
     node: &'a NodePlan,
     children: SignalFd,
-    /// The tokens of running programs and commands, and whether each is a program, by their pid inside the node.
-    programs: HashMap<i32, (u64, bool)>,
+    /// The running programs and commands, by their pid inside the node.
+    programs: HashMap<i32, Root>,
     below: Children,
     /// The limit on each process's memory, bytes.
     memory: Option<u64>,
@@ -131,9 +132,8 @@ impl Init<'_> {
     }
 
     fn report_failures(&mut self) -> Result<(), Errno> {
-        let started = |pid| self.programs.get(&pid).map(|(_, listed)| *listed);
         let inner_init = self.started.filter(|it| it.first != it.main).map(|it| it.first);
-        let failures = self.below.look(&Roots { started: &started, inner_init });
+        let failures = self.below.look(&Roots { started: &self.programs, inner_init });
         failures.into_iter().try_for_each(|it| protocol::send(self.harness, &FromNode::ChildFailed(it), &[]))
     }
 
@@ -146,7 +146,10 @@ impl Init<'_> {
         match request {
             Request::Spawn(spawn) => {
                 let pid = self.spawn(&spawn, &with)?;
-                self.programs.insert(pid, (spawn.token, spawn.listed));
+                self.programs.insert(
+                    pid,
+                    Root { token: spawn.token, is_program: spawn.listed, started: Instant::now() },
+                );
                 if spawn.listed {
                     self.below.note_start();
                 }
@@ -159,7 +162,7 @@ impl Init<'_> {
             }
             Request::Signal { token, signal, group } => {
                 // A program that has exited is not listed, so a reused pid is never signalled.
-                if let Some((&pid, _)) = self.programs.iter().find(|(_, (known, _))| *known == token) {
+                if let Some((&pid, _)) = self.programs.iter().find(|(_, known)| known.token == token) {
                     // SAFETY: takes no memory. Unlike the wrapper, it knows real-time signals.
                     let sent = unsafe { libc::kill(if group { -pid } else { pid }, signal) };
                     Errno::result(sent).map_err(Failed::at("sending a signal"))?;
@@ -274,7 +277,7 @@ impl Init<'_> {
         {
             end(started.first);
         }
-        if let Some((token, _)) = self.programs.remove(&pid) {
+        if let Some(Root { token, .. }) = self.programs.remove(&pid) {
             protocol::send(self.harness, &FromNode::Exited { token, code, signal }, &[])?;
         }
         Ok(true)

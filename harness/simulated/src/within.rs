@@ -4,7 +4,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use squall_cluster::processes::{ChildCrash, ChildFailure, ChildKind};
+use squall_cluster::processes::{ChildCrash, ChildFailure, ChildKind, exit_of};
 use squall_kernel::{Change, Policy, ReplyRule, own};
 
 use crate::Start;
@@ -64,18 +64,23 @@ pub(crate) fn take_crash(node: usize) -> io::Result<Option<ChildCrash>> {
 
 /// Takes the next other failure of such a process.
 pub(crate) fn take_failure(node: usize) -> io::Result<Option<ChildFailure>> {
-    let (mut name, mut facts) = ([0; 16], [0_u64; 2]);
+    let (mut name, mut facts) = ([0; 16], [0_u64; 4]);
     let arguments = [node as u64, name.as_mut_ptr() as u64, facts.as_mut_ptr() as u64, 0];
-    // SAFETY: the call writes at most 16 bytes and two numbers.
+    // SAFETY: the call writes at most 16 bytes and four numbers.
     let status = unsafe { call(own::TAKE_FAILURE, arguments) }?;
-    let (name, [age, kind]) = (String::from_utf8_lossy(&name), facts);
-    let kind = match kind {
-        0 => ChildKind::ShortCopy,
-        1 => ChildKind::ShortCommand,
-        _ => ChildKind::Worker,
-    };
-    let ago = Duration::from_nanos(age);
-    Ok((status != 0).then(|| ChildFailure::new(name.trim_end_matches('\0'), status as i32, ago, kind)))
+    let [age, kind, program, program_age] = facts;
+    Ok((status != 0).then(|| ChildFailure {
+        name: String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned(),
+        exit: exit_of(status as i32),
+        at: Instant::now() - Duration::from_nanos(age),
+        kind: match kind {
+            0 => ChildKind::ShortCopy,
+            1 => ChildKind::ShortCommand,
+            _ => ChildKind::Worker,
+        },
+        program: program as u32,
+        program_age: Duration::from_nanos(program_age),
+    }))
 }
 
 /// Starts a program: its process id.

@@ -51,6 +51,7 @@ fn reaped() {
         ("for it in 1 2 4 5; do sh -c \"exit $it\" & done; sh -c 'sleep 1.5; exit 3'", ""),
         ("mkdir once || exec sleep 1000; sh -c 'sleep 1.9; exit 3' & sleep 1000", kill),
         ("sh -c 'mkdir lock || exit 3' & sleep 1000", kill),
+        ("(mkdir lock || exit 3)", kill),
     ] {
         let said = said("simulated", script, schedule);
         assert!(said.contains(WARNING), "{script}: {said}");
@@ -76,12 +77,23 @@ fn of_a_set_up() {
 }
 
 fn beside_a_job() {
-    let project = Scripted::new("", "");
-    let programs = r#"[{name: app, command: "while true; do sh -c 'sleep 0.4; kill -9 $$'; done"}, {name: job, command: sleep 0.5}]"#;
-    let role = format!("{{restart: always, programs: {programs}, ready: {{command: ['true']}}}}");
-    project.write("target.yaml", format!("name: app\nroles: {{node: {role}}}"));
-    let said = project.ends_with(0, &crate::scripted::RUN.replace(" --nodes 1", "")).stderr;
-    assert!(said.contains("`sh` on node ended with signal 9"), "{said}");
+    for (app, job, words) in [
+        ("while true; do sh -c 'sleep 0.4; kill -9 $$'; done", "sleep 0.5", "signal 9"),
+        ("sleep 3.2; (exit 3); exec sleep 1000", "sleep 0.5", "exit code 3"),
+        (
+            "sh -c 'sleep 1.5; exit 3'; exec sleep 1000",
+            "mkdir once || exec sleep 1000; sleep 2; exit 3",
+            "exit code 3",
+        ),
+    ] {
+        let project = Scripted::new("", "");
+        let programs = format!(r#"[{{name: app, command: "{app}"}}, {{name: job, command: "{job}"}}]"#);
+        let role = format!("{{restart: always, programs: {programs}, ready: {{command: ['true']}}}}");
+        project.write("target.yaml", format!("name: app\nroles: {{node: {role}}}"));
+        let said =
+            project.ends_with(0, &crate::scripted::RUN.replace(" --nodes 1", "").replace("1s", "4s")).stderr;
+        assert!(said.contains(&format!("`sh` on node ended with {words}")), "{app}: {said}");
+    }
 }
 
 fn harmless() {

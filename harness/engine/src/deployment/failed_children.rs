@@ -16,8 +16,8 @@ use crate::described::is_twin;
 use crate::watch::tolerated::{SIGNALLED, WRAPPER_DELAY};
 
 /// Tools whose exit code is an answer. Scripts test, wait and tidy up with them.
-const QUESTIONS: &str = "[ cmp curl diff egrep expr false fgrep getent grep id kill ln ls mkdir mountpoint mysqladmin nc pg_isready pgrep pidof \
-                         ping pkill ps readlink rm rmdir stat stty test tput tty wget which";
+const QUESTIONS: &str = "[ cat cmp curl diff egrep expr false fgrep getent grep id kill ln ls mkdir mountpoint mysqladmin nc pg_isready pgrep pidof \
+                         ping pkill ps readlink rm rmdir stat stty test timeout tput tty wget which";
 /// For so long after a restart, a script may still be preparing its program.
 const STARTING: Duration = Duration::from_secs(3);
 /// A real node reports the end of a child up to so much later.
@@ -33,44 +33,57 @@ pub(crate) struct FailedChildren {
 #[derive(Debug, Default)]
 struct OfNode {
     failures: Vec<ChildFailure>,
-    starts: Vec<Instant>,
     /// The beginning and the end of each stop or kill. Children may fail because their parent leaves.
     endings: Vec<(Instant, Option<Instant>)>,
-    /// The programs' own exits and the kills of children by faults, which are reported elsewhere.
-    exits: Vec<(Instant, Exit)>,
+    reported: Vec<Reported>,
     error: Option<Error>,
 }
 
+/// An exit of a program, or a fault's kill of a child. It is reported elsewhere, and may be the same event as a child's failure.
+#[derive(Debug)]
+struct Reported {
+    at: Instant,
+    exit: Exit,
+    /// The process ids of the programs whose children it does not concern.
+    others: Vec<u32>,
+}
+
+fn is_during_start(failure: &ChildFailure, served: Instant) -> bool {
+    failure.at < served || failure.program_age < STARTING
+}
+
 impl OfNode {
-    /// Whether it is part of the end of a program.
-    fn is_part_of_end(&self, &ChildFailure { at, exit, .. }: &ChildFailure) -> bool {
+    fn is_part_of_end(&self, failure: &ChildFailure) -> bool {
+        let ChildFailure { at, exit, program, program_age, .. } = *failure;
         let as_code = match exit {
             Exit::Signal(signal) => Exit::Code(SIGNALLED + signal),
             code => code,
         };
-        let is_passed_on = |&(then, own): &(Instant, Exit)| {
-            [exit, as_code].contains(&own) && then.max(at) - then.min(at) < WRAPPER_DELAY
+        let is_same = |it: &Reported| {
+            [exit, as_code].contains(&it.exit)
+                && !it.others.contains(&program)
+                && it.at.max(at) - it.at.min(at) < WRAPPER_DELAY
         };
-        self.endings.iter().any(|(begin, end)| {
-            *begin <= at && end.is_none_or(|end| at <= end + REPORT_DELAY && !self.has_started(end, at))
-        }) || self.exits.iter().any(is_passed_on)
+        let is_during = |&(begin, end): &(Instant, Option<Instant>)| {
+            begin <= at && end.is_none_or(|end| at <= end + REPORT_DELAY && at - program_age <= end)
+        };
+        self.endings.iter().any(is_during) || self.reported.iter().any(is_same)
     }
 
-    fn has_started(&self, after: Instant, until: Instant) -> bool {
-        self.starts.iter().any(|it| (after..=until).contains(it))
-    }
-
-    fn is_starting(&self, at: Instant, served: Instant) -> bool {
-        at < served || self.starts.iter().any(|start| (*start..*start + STARTING).contains(&at))
-    }
-
-    /// Whether a script fails like this when all is well.
+    /// Whether a script fails like this when all is well. For a subshell, the first start shows that.
     fn is_routine(&self, failure: &ChildFailure, served: Instant) -> bool {
+        let is_of_first_start = |it: &ChildFailure| {
+            (&it.name, it.exit, it.kind) == (&failure.name, failure.exit, failure.kind)
+                && it.at - it.program_age <= served
+        };
         match failure.kind {
             ChildKind::Worker => false,
-            _ if failure.exit == Exit::Signal(SIGPIPE) && failure.kind == ChildKind::ShortCommand => true,
-            ChildKind::ShortCommand => QUESTIONS.split(' ').any(|it| it == failure.name),
-            ChildKind::ShortCopy => self.is_starting(failure.at, served),
+            ChildKind::ShortCommand => {
+                failure.exit == Exit::Signal(SIGPIPE) || QUESTIONS.split(' ').any(|it| it == failure.name)
+            }
+            ChildKind::ShortCopy => {
+                is_during_start(failure, served) && self.failures.iter().any(is_of_first_start)
+            }
         }
     }
 }
@@ -113,11 +126,6 @@ impl Deployment {
         }
     }
 
-    pub(super) fn note_start_of_children(&self, node: usize) {
-        self.collect_failed_children(node);
-        self.failed_children.lock().entry(node).or_default().starts.push(Instant::now());
-    }
-
     /// A program has ended, and may have passed on the failure of a child.
     pub(crate) fn note_exit_of_parent(&self, node: usize, event: &ExitEvent) {
         if event.expected {
@@ -128,20 +136,24 @@ impl Deployment {
             .target
             .described()
             .is_some_and(|it| it.hosts().get(node).is_some_and(|host| host.container.is_some()));
-        let exits = [event.exit].into_iter().chain(is_container.then_some(Exit::Signal(SIGKILL)));
-        self.failed_children.lock().entry(node).or_default().exits.extend(exits.map(|it| (event.at, it)));
+        let others = Vec::from_iter(self.each_pid(node).into_iter().flatten());
+        for exit in [event.exit].into_iter().chain(is_container.then_some(Exit::Signal(SIGKILL))) {
+            self.note_reported(node, Reported { at: event.at, exit, others: others.clone() });
+        }
     }
 
     /// The fault `oom-kill` is about to kill a process of this node.
     #[doc(hidden)]
     pub fn note_killed_child(&self, node: usize) {
+        self.note_reported(
+            node,
+            Reported { at: Instant::now(), exit: Exit::Signal(SIGKILL), others: Vec::new() },
+        );
+    }
+
+    fn note_reported(&self, node: usize, reported: Reported) {
         self.collect_failed_children(node);
-        self.failed_children
-            .lock()
-            .entry(node)
-            .or_default()
-            .exits
-            .push((Instant::now(), Exit::Signal(SIGKILL)));
+        self.failed_children.lock().entry(node).or_default().reported.push(reported);
     }
 
     pub(crate) fn begin_ending(&self, node: usize) -> Ending<'_> {
@@ -166,7 +178,7 @@ impl Deployment {
                 let what = format!("`{}` on {} ended with {}", it.name, self.name(node), it.exit);
                 if self.excuses.at(node, it.at) {
                     format!("the child process {what}{}; {ADVICE}", self.excuses.reason(node))
-                } else if it.kind != ChildKind::Worker && known.is_starting(it.at, served) {
+                } else if it.kind != ChildKind::Worker && is_during_start(it, served) {
                     Warning::FailedAtStart(&format!("{what}; {ADVICE}")).to_string()
                 } else {
                     Warning::FailedChild(&format!("{what}; {ADVICE}")).to_string()

@@ -42,7 +42,8 @@ impl Kernel {
         let (process, thread) = self.spawn(self.processes[parent].host, parent)?;
         self.take_after(thread, flags, child_id);
         self.threads[thread].alternate = alternate;
-        let Process { actions, islands, segments, name, allocated, origin, .. } = self.processes[parent];
+        let Process { actions, islands, segments, name, allocated, origin, origin_born, .. } =
+            self.processes[parent];
         let Process { group, session, identity, limits, undumpable, is_of_program, is_watched, .. } =
             self.processes[parent];
         self.inherit_descriptors(parent, process);
@@ -50,7 +51,8 @@ impl Kernel {
         (new.actions, new.islands, new.allocated) = (actions, islands, allocated);
         (new.segments, new.name, new.group, new.session) = (segments, name, group, session);
         (new.identity, new.limits, new.undumpable) = (identity, limits, undumpable);
-        (new.is_of_program, new.is_watched, new.origin) = (is_of_program, is_watched, origin);
+        (new.is_of_program, new.is_watched) = (is_of_program, is_watched);
+        (new.origin, new.origin_born) = (origin, origin_born);
         new.quiet = flags & EXIT_SIGNAL == 0;
         new.borrows = flags & SHARE_MEMORY != 0;
         Some((process, thread))

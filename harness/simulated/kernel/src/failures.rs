@@ -25,6 +25,9 @@ struct Failure {
     status: u32,
     /// The latest of its kind.
     at: u64,
+    /// The id of its program, and the age of that then.
+    program: u32,
+    program_age: u64,
 }
 
 /// The failures on each node since the engine last asked. Those of short copies come first, then those of short commands, then those of workers.
@@ -33,8 +36,9 @@ struct Failure {
 pub(crate) struct Failures([[[Failure; KEPT]; 3]; NODES]);
 
 impl Failures {
-    pub const NONE: Failures =
-        Failures([[[Failure { name: Text::EMPTY, status: 0, at: 0 }; KEPT]; 3]; NODES]);
+    pub const NONE: Failures = Failures(
+        [[[Failure { name: Text::EMPTY, status: 0, at: 0, program: 0, program_age: 0 }; KEPT]; 3]; NODES],
+    );
 }
 
 impl Kernel {
@@ -51,7 +55,7 @@ impl Kernel {
         self.note_background(process);
         let dead = &mut self.processes[process];
         // A set-up may leave a daemon behind. What else a command has started is killed with it.
-        let is_left_behind = dead.is_watched && dead.is_unattended && status != signal::KILL as u32;
+        let is_left_behind = dead.is_watched && dead.is_unattended && status != signal::KILL;
         let is_child = (dead.is_of_program || is_left_behind) && usize::from(dead.parent) != FIRST;
         if is_child && status != 0 && !ASKED.contains(&status) {
             dead.failed_at = self.now.max(1);
@@ -66,9 +70,12 @@ impl Kernel {
         let is_unheard = self.now.saturating_sub(at) >= HEARD_WITHIN;
         let is_worker = dead.is_unattended || is_unheard || at - dead.born >= WORKER_AGE;
         let all = &mut node[if is_worker { 2 } else { usize::from(dead.executed) }];
-        let same = all.iter().position(|it| (it.name, it.status) == (dead.name, dead.status));
+        let program = if dead.is_of_program { dead.origin } else { 0 };
+        let same =
+            all.iter().position(|it| (it.name, it.status, it.program) == (dead.name, dead.status, program));
         let place = same.or(all.iter().position(|it| it.status == 0)).unwrap_or(KEPT - 1);
-        all[place] = Failure { name: dead.name, status: dead.status, at };
+        all[place] =
+            Failure { name: dead.name, status: dead.status, at, program, program_age: at - dead.origin_born };
     }
 
     /// Answers [`crate::own::TAKE_FAILURE`].
@@ -89,7 +96,8 @@ impl Kernel {
         for (kind, all) in self.failures.0[node].iter_mut().enumerate() {
             if let Some(failure) = all.iter_mut().find(|it| it.status != 0) {
                 program.write(name, failure.name.bytes());
-                program.put_u64(facts, &[self.now.saturating_sub(failure.at), kind as u64]);
+                let age = self.now.saturating_sub(failure.at);
+                program.put_u64(facts, &[age, kind as u64, failure.program.into(), failure.program_age]);
                 return core::mem::take(&mut failure.status).into();
             }
         }

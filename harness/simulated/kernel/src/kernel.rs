@@ -252,7 +252,7 @@ impl Kernel {
         *new = Process::FREE;
         (new.life, new.host, new.parent) = (Life::Alive, host, parent as u16);
         (new.id, new.group, new.session, new.limits) = (id, id, id, crate::limits::DEFAULT);
-        (new.origin, new.born) = (id, self.now);
+        (new.origin, new.origin_born, new.born) = (id, self.now, self.now);
         let Some(thread) = self.thread(process) else {
             self.processes[process].life = Life::Free;
             return None;

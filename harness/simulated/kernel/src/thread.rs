@@ -231,8 +231,9 @@ pub struct Process {
     pub(crate) is_watched: bool,
     /// Whether it is a shell's background job or an orphan, so that nobody looks at its exit code.
     pub(crate) is_unattended: bool,
-    /// The id of the program or command from which it descends.
+    /// The id of the program or command from which it descends, and when that was started.
     pub(crate) origin: u32,
+    pub(crate) origin_born: u64,
     pub(crate) born: u64,
     /// When it failed, until that is entered; otherwise 0.
     pub(crate) failed_at: u64,
@@ -282,6 +283,7 @@ impl Process {
         is_watched: false,
         is_unattended: false,
         origin: 0,
+        origin_born: 0,
         born: 0,
         failed_at: 0,
         identity: Identity::ROOT,

@@ -33,6 +33,8 @@ pub struct ChildFailure {
     pub program: u32,
     /// For how long that had run by then.
     pub program_age: Duration,
+    /// How many equal failures it stands for.
+    pub count: u64,
 }
 
 /// Tells the processes that may be needed from those whose failure may be an answer.

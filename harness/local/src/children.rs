@@ -47,7 +47,15 @@ impl Failure {
     /// `program` is the process id for its token.
     pub fn of_program(self, program: u32) -> ChildFailure {
         let Failure { name, status, ago, kind, program_age, .. } = self;
-        ChildFailure { name, exit: exit_of(status), at: Instant::now() - ago, kind, program, program_age }
+        ChildFailure {
+            name,
+            exit: exit_of(status),
+            at: Instant::now() - ago,
+            kind,
+            program,
+            program_age,
+            count: 1,
+        }
     }
 }
 

@@ -157,10 +157,11 @@ impl Observer for ProcessTable {
                 let mut state = self.state();
                 let program =
                     failure.token.and_then(|token| state.processes.get(&token)).map_or(0, |it| it.pid);
-                let (all, new) = (&mut state.failures, failure.of_program(program));
-                all.retain(|it| {
-                    (&it.name, it.exit, it.kind, it.program) != (&new.name, new.exit, new.kind, new.program)
+                let (all, mut new) = (&mut state.failures, failure.of_program(program));
+                let same = all.extract_if(.., |it| {
+                    (&it.name, it.exit, it.kind, it.program) == (&new.name, new.exit, new.kind, new.program)
                 });
+                new.count += same.map(|it| it.count).sum::<u64>();
                 if all.iter().filter(|it| it.kind == new.kind).count() < FAILURES {
                     all.push(new);
                 }

@@ -64,11 +64,11 @@ pub(crate) fn take_crash(node: usize) -> io::Result<Option<ChildCrash>> {
 
 /// Takes the next other failure of such a process.
 pub(crate) fn take_failure(node: usize) -> io::Result<Option<ChildFailure>> {
-    let (mut name, mut facts) = ([0; 16], [0_u64; 4]);
+    let (mut name, mut facts) = ([0; 16], [0_u64; 5]);
     let arguments = [node as u64, name.as_mut_ptr() as u64, facts.as_mut_ptr() as u64, 0];
-    // SAFETY: the call writes at most 16 bytes and four numbers.
+    // SAFETY: the call writes at most 16 bytes and five numbers.
     let status = unsafe { call(own::TAKE_FAILURE, arguments) }?;
-    let [age, kind, program, program_age] = facts;
+    let [age, kind, program, program_age, count] = facts;
     Ok((status != 0).then(|| ChildFailure {
         name: String::from_utf8_lossy(&name).trim_end_matches('\0').to_owned(),
         exit: exit_of(status as i32),
@@ -80,6 +80,7 @@ pub(crate) fn take_failure(node: usize) -> io::Result<Option<ChildFailure>> {
         },
         program: program as u32,
         program_age: Duration::from_nanos(program_age),
+        count,
     }))
 }
 

@@ -52,6 +52,7 @@ fn reaped() {
         ("mkdir once || exec sleep 1000; sh -c 'sleep 1.9; exit 3' & sleep 1000", kill),
         ("sh -c 'mkdir lock || exit 3' & sleep 1000", kill),
         ("(mkdir lock || exit 3)", kill),
+        ("(exit 3); (mkdir lock || exit 3)", kill),
     ] {
         let said = said("simulated", script, schedule);
         assert!(said.contains(WARNING), "{script}: {said}");
@@ -62,6 +63,8 @@ fn short_or_killed() {
     for (script, words) in [
         ("while true; do sh -c 'exit 3'; sleep 15; done", WARNING),
         ("(sh -c 'sleep 0.1; exit 3'; echo ended) &", WARNING),
+        ("sh -c 'kill $$'", "`sh` on n1 ended with signal 15"),
+        ("perl -e 'fork or exit 3; wait'", "`perl` on n1 ended with exit code 3"),
         ("while true; do (exit 3); sleep 0.5; done", WARNING),
         ("while true; do sh -c 'sleep 1.2; kill -9 $$'; done", "`sh` on n1 ended with signal 9"),
     ] {

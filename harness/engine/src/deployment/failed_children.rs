@@ -48,10 +48,6 @@ struct Reported {
     others: Vec<u32>,
 }
 
-fn is_during_start(failure: &ChildFailure, served: Instant) -> bool {
-    failure.at < served || failure.program_age < STARTING
-}
-
 impl OfNode {
     fn is_part_of_end(&self, failure: &ChildFailure) -> bool {
         let ChildFailure { at, exit, program, program_age, .. } = *failure;
@@ -70,22 +66,35 @@ impl OfNode {
         self.endings.iter().any(is_during) || self.reported.iter().any(is_same)
     }
 
-    /// Whether a script fails like this when all is well. For a subshell, the first start shows that.
-    fn is_routine(&self, failure: &ChildFailure, served: Instant) -> bool {
-        let is_of_first_start = |it: &ChildFailure| {
-            (&it.name, it.exit, it.kind) == (&failure.name, failure.exit, failure.kind)
-                && it.at - it.program_age <= served
+    /// Whether it is a short one during a start, and has come no more often in that start than in the first.
+    fn is_part_of_start(&self, failure: &ChildFailure, served: Instant) -> bool {
+        let count = |is_meant: &dyn Fn(&ChildFailure) -> bool| -> u64 {
+            let is_equal = |it: &&ChildFailure| {
+                (&it.name, it.exit, it.kind) == (&failure.name, failure.exit, failure.kind)
+            };
+            self.failures.iter().filter(is_equal).filter(|it| is_meant(it)).map(|it| it.count).sum()
         };
-        match failure.kind {
+        failure.kind != ChildKind::Worker
+            && (failure.at < served || failure.program_age < STARTING)
+            && count(&|it| it.program == failure.program) <= count(&|it| it.at - it.program_age <= served)
+    }
+
+    /// Whether a script fails like this when all is well.
+    fn is_routine(&self, failure: &ChildFailure, served: Instant) -> bool {
+        let ChildFailure { name, exit, kind, .. } = failure;
+        match kind {
             ChildKind::Worker => false,
             ChildKind::ShortCommand => {
-                failure.exit == Exit::Signal(SIGPIPE) || QUESTIONS.split(' ').any(|it| it == failure.name)
+                *exit == Exit::Signal(SIGPIPE) || QUESTIONS.split(' ').any(|it| it == name)
             }
-            ChildKind::ShortCopy => {
-                is_during_start(failure, served) && self.failures.iter().any(is_of_first_start)
-            }
+            ChildKind::ShortCopy => is_shell(name) && self.is_part_of_start(failure, served),
         }
     }
+}
+
+/// Linux names a script's process after its file, up to 15 bytes.
+fn is_shell(name: &str) -> bool {
+    ["sh", "ash", "bash", "dash", "docker-entrypoi"].contains(&name) || name.ends_with(".sh")
 }
 
 impl FailedChildren {
@@ -178,7 +187,7 @@ impl Deployment {
                 let what = format!("`{}` on {} ended with {}", it.name, self.name(node), it.exit);
                 if self.excuses.at(node, it.at) {
                     format!("the child process {what}{}; {ADVICE}", self.excuses.reason(node))
-                } else if it.kind != ChildKind::Worker && is_during_start(it, served) {
+                } else if known.is_part_of_start(it, served) {
                     Warning::FailedAtStart(&format!("{what}; {ADVICE}")).to_string()
                 } else {
                     Warning::FailedChild(&format!("{what}; {ADVICE}")).to_string()

@@ -9,7 +9,7 @@ use crate::thread::Life;
 use crate::{Kernel, Program, Text, signal};
 
 const SIGINT: usize = 2;
-/// SIGHUP, SIGINT, SIGQUIT and SIGTERM, which ask a process to end.
+/// SIGHUP, SIGINT, SIGQUIT and SIGTERM, with which another process asks one to end.
 const ASKED: [u32; 4] = [1, 2, 3, 15];
 /// The nanoseconds after which a process counts as a worker, and those within which a parent that cares has waited for it.
 const WORKER_AGE: u64 = 1_000_000_000;
@@ -28,6 +28,7 @@ struct Failure {
     /// The id of its program, and the age of that then.
     program: u32,
     program_age: u64,
+    count: u64,
 }
 
 /// The failures on each node since the engine last asked. Those of short copies come first, then those of short commands, then those of workers.
@@ -37,7 +38,8 @@ pub(crate) struct Failures([[[Failure; KEPT]; 3]; NODES]);
 
 impl Failures {
     pub const NONE: Failures = Failures(
-        [[[Failure { name: Text::EMPTY, status: 0, at: 0, program: 0, program_age: 0 }; KEPT]; 3]; NODES],
+        [[[Failure { name: Text::EMPTY, status: 0, at: 0, program: 0, program_age: 0, count: 0 }; KEPT]; 3];
+            NODES],
     );
 }
 
@@ -53,11 +55,12 @@ impl Kernel {
     /// A process ends with this wait status, and not by a crash. Its failure is entered once it is known whether its parent has heard of it.
     pub(crate) fn note_failure(&mut self, process: usize, status: u32) {
         self.note_background(process);
+        let is_asked = ASKED.contains(&status) && process != self.process();
         let dead = &mut self.processes[process];
         // A set-up may leave a daemon behind. What else a command has started is killed with it.
         let is_left_behind = dead.is_watched && dead.is_unattended && status != signal::KILL;
         let is_child = (dead.is_of_program || is_left_behind) && usize::from(dead.parent) != FIRST;
-        if is_child && status != 0 && !ASKED.contains(&status) {
+        if is_child && status != 0 && !is_asked {
             dead.failed_at = self.now.max(1);
         }
     }
@@ -73,9 +76,16 @@ impl Kernel {
         let program = if dead.is_of_program { dead.origin } else { 0 };
         let same =
             all.iter().position(|it| (it.name, it.status, it.program) == (dead.name, dead.status, program));
+        let count = same.map_or(0, |it| all[it].count) + 1;
         let place = same.or(all.iter().position(|it| it.status == 0)).unwrap_or(KEPT - 1);
-        all[place] =
-            Failure { name: dead.name, status: dead.status, at, program, program_age: at - dead.origin_born };
+        all[place] = Failure {
+            name: dead.name,
+            status: dead.status,
+            at,
+            program,
+            program_age: at - dead.origin_born,
+            count,
+        };
     }
 
     /// Answers [`crate::own::TAKE_FAILURE`].
@@ -97,7 +107,10 @@ impl Kernel {
             if let Some(failure) = all.iter_mut().find(|it| it.status != 0) {
                 program.write(name, failure.name.bytes());
                 let age = self.now.saturating_sub(failure.at);
-                program.put_u64(facts, &[age, kind as u64, failure.program.into(), failure.program_age]);
+                program.put_u64(
+                    facts,
+                    &[age, kind as u64, failure.program.into(), failure.program_age, failure.count],
+                );
                 return core::mem::take(&mut failure.status).into();
             }
         }

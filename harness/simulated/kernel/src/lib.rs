@@ -195,8 +195,8 @@ pub mod own {
     /// Returns the nanoseconds until each connection of a node that waits after a timeout has tried again: the node's place.
     #[doc(hidden)]
     pub const BACKOFF: u64 = 0x5351_0037;
-    /// Takes another failure of a program's descendant: the node's place, 16 bytes for its name, and four numbers: its age in nanoseconds,
-    /// its kind (0 for a short copy, 1 for a short command, 2 for a worker), and the id and the age of its program.
+    /// Takes another failure of a program's descendant: the node's place, 16 bytes for its name, and five numbers: its age in nanoseconds,
+    /// its kind (0 for a short copy, 1 for a short command, 2 for a worker), the id and the age of its program, and its count.
     /// Returns its wait status, or 0 if there is none.
     #[doc(hidden)]
     pub const TAKE_FAILURE: u64 = 0x5351_0038;

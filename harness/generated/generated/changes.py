@@ -492,7 +492,8 @@ def add_an_unloadable_check(dice: Dice, project: Project) -> None:
 
 def add_a_stray_check(dice: Dice, project: Project) -> None:
     name = dice.pick("stray", "main/final_stray checks/finally_stray")
-    project.files[f"templates/{name}"] = "#!/bin/sh\nexit 3\n"
+    folder = next(it for it in project.programs if it.startswith("templates"))
+    project.files[f"{folder}/{name}"] = "#!/bin/sh\nexit 3\n"
 
 
 def accept_a_bug(dice: Dice, project: Project) -> None:

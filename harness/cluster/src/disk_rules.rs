@@ -1,11 +1,14 @@
 //! Active disk faults: their effect on each call, and counters of those effects.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use nix::libc;
 
+use crate::room::short_write;
 use crate::{DiskCall, DiskCounters, DiskError, DiskFault, Error, Glob, Random};
 
 /// The effect of the active faults on a call.
@@ -39,6 +42,8 @@ pub struct DiskRules {
     random: Mutex<Random>,
     /// When the disk will have moved all bytes that were asked of it so far.
     busy_until: Mutex<Option<Instant>>,
+    /// The files that have met the full disk.
+    filled: Mutex<BTreeSet<Vec<u8>>>,
     /// Counters of calls and of the faults' effects.
     pub counts: DiskCounts,
 }
@@ -50,6 +55,7 @@ impl Clone for DiskRules {
             faults: self.faults.read().unwrap_or_else(PoisonError::into_inner).clone().into(),
             random: self.random.lock().unwrap_or_else(PoisonError::into_inner).clone().into(),
             busy_until: (*self.busy_until.lock().unwrap_or_else(PoisonError::into_inner)).into(),
+            filled: self.filled.lock().unwrap_or_else(PoisonError::into_inner).clone().into(),
             counts: self.counts.clone(),
         }
     }
@@ -63,6 +69,7 @@ impl DiskRules {
             faults: RwLock::default(),
             random: Mutex::new(Random::new(seed)),
             busy_until: Mutex::new(None),
+            filled: Mutex::default(),
             counts: DiskCounts::default(),
         }
     }
@@ -72,6 +79,7 @@ impl DiskRules {
         let rules = faults.iter().map(rule).collect::<Result<Vec<Rule>, Error>>()?;
         *self.faults.write().unwrap_or_else(PoisonError::into_inner) = (faults.to_vec(), rules);
         *self.busy_until.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        self.filled.lock().unwrap_or_else(PoisonError::into_inner).clear();
         self.any.store(!faults.is_empty(), Relaxed);
         Ok(())
     }
@@ -116,6 +124,26 @@ impl DiskRules {
         }
         self.count(&decision);
         decision
+    }
+
+    /// How many bytes of a refused write a full disk takes after all. `fitting` of them have blocks, and `file` tells files apart.
+    ///
+    /// Half of the time, the first append to a file that is not empty finds some room in its last block.
+    #[doc(hidden)]
+    pub fn shorten(
+        &self,
+        decision: &DiskDecision,
+        file: &[u8],
+        range: Range<u64>,
+        fitting: u64,
+    ) -> Option<u64> {
+        let len = range.end - range.start;
+        if decision.refuse != Some(libc::ENOSPC) || fitting == len || !self.is_full() {
+            return None;
+        }
+        let is_first = self.filled.lock().unwrap_or_else(PoisonError::into_inner).insert(file.to_vec());
+        let has_rest = fitting == 0 && is_first && range.start > 0 && self.hits(0.5);
+        Some(if has_rest { short_write(range.start, len) } else { fitting }).filter(|bytes| *bytes > 0)
     }
 
     fn count(&self, decision: &DiskDecision) {

@@ -39,6 +39,7 @@ pub mod processes;
 mod program;
 mod provider;
 mod random;
+mod room;
 #[doc(hidden)]
 pub mod sdk;
 mod shell_word;
@@ -75,6 +76,7 @@ pub use undo::{Undo, UndoMark};
 pub mod internal {
     pub use crate::journals::{Commits, Flushed, Journals, Moment};
     pub use crate::placeholders::{Piece, pieces};
+    pub use crate::room::{Room, short_write};
     pub use crate::undo::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX, is_within_page, journal_end, whole_pages};
 
     /// Confines programs outside of nodes.

@@ -87,6 +87,8 @@ pub enum Trait {
     Processes,
     /// It is about what applications depend on, and would mostly have no effect on a store. So `all` leaves it out.
     OfApplications,
+    /// A program may be right to exit because of it, and is then started again.
+    ProvokesExits,
     /// It neither stops nor slows anything, so it does not explain an outage.
     Mild,
 }
@@ -127,13 +129,13 @@ pub const ALL: &[Profile] = &[
     row("rotate", Restarts, &[OnLinks, TakesSites, SendsKill, SendsStop, SendsPause]),
     row("crash-loop", Kills, &[Hunted, SendsKill]),
     row("cpu", Stalls, &[]),
-    row("memory", Stalls, &[]),
+    row("memory", Stalls, &[ProvokesExits]),
     row("clock", Clocks, &[Mild]),
     row("power-loss", Power, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-power-loss", 0.5),
     row("torn-write", Others, &[Hunted, Crashes, CutsPower]).at_failpoints("failpoint-torn-write", 0.5),
     row("lost-fsync", Others, &[HarmsDurable, Unsurvivable]),
-    row("disk-error", Others, &[HarmsDurable]).at_failpoints("failpoint-error", 0.5),
-    row("disk-full", Others, &[]),
+    row("disk-error", Others, &[HarmsDurable, ProvokesExits]).at_failpoints("failpoint-error", 0.5),
+    row("disk-full", Others, &[ProvokesExits]),
     row("slow-disk", Others, &[Hunted]),
     row("stale-read", Others, &[HarmsDurable, Unsurvivable, OldBlocks]),
     row("bit-flip", Others, &[HarmsDurable, Unsurvivable]),
@@ -142,7 +144,7 @@ pub const ALL: &[Profile] = &[
     row("failpoint-power-loss", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-torn-write", Power, &[CutsPower, TakesSites, Holds, Interception]),
     row("failpoint-stall", Stalls, &[TakesSites, Holds, Interception]),
-    row("failpoint-error", Others, &[TakesSites, Interception]),
+    row("failpoint-error", Others, &[TakesSites, Interception, ProvokesExits]),
     row("threads", Stalls, &[Interception]),
     row("membership", Operations, &[OnLinks, NewPrograms]),
     row("maintenance", Operations, &[]),
@@ -156,7 +158,7 @@ pub const ALL: &[Profile] = &[
     row("dns", Operations, &[Connections, Lookups, OfApplications]),
     row("new-address", Restarts, &[Connections, Lookups, Aliases, SendsKill, OfApplications]),
     row("oom-kill", Kills, &[Processes, SendsKill, OfApplications]),
-    row("descriptors", Stalls, &[Processes, OfApplications]),
+    row("descriptors", Stalls, &[Processes, OfApplications, ProvokesExits]),
 ];
 
 impl Profile {
@@ -190,6 +192,11 @@ pub fn plain_form(kind: &str) -> Option<&'static str> {
 /// Whether a fault of this kind ends programs and starts them again.
 pub fn restarts(kind: &str) -> bool {
     plain_crash(kind).is_some() || [Crashes, SendsKill, SendsStop].iter().any(|it| it.is_of(kind))
+}
+
+/// Whether a fault of this kind can lead to a restart, directly or not.
+pub fn may_restart(kind: &str) -> bool {
+    restarts(kind) || [HarmsDurable, NewPrograms, ProvokesExits].iter().any(|it| it.is_of(kind))
 }
 
 /// The [`plain_form`] of a fault if that is a crash, which is one like any other at a failpoint.

@@ -233,6 +233,12 @@ TWISTS: dict[str, Twist] = {
         needs="kill",
         weight=1,
     ),
+    "ignores-a-short-write": Twist(
+        {**KEPT, "trial": "campaign", "fault": "disk-full"},
+        {"bug": "short-write", "in": "db"},
+        needs="kill",
+        weight=1,
+    ),
     "no-flush": Twist(
         {**KEPT, "trial": "campaign hunt"},
         {"bug": "no-flush", "in": "db"},

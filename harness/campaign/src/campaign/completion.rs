@@ -110,11 +110,11 @@ impl Campaign {
         self.has_described_target(registry).then_some(warning)
     }
 
-    /// A warning if described targets are restarted, but all workloads can overwrite what that has lost.
+    /// A warning if described targets may be restarted, but all workloads can overwrite what that has lost.
     #[doc(hidden)]
     pub fn warning_of_overwritten_losses(&self, registry: &Registry) -> Option<String> {
         let scheduled = self.schedule.iter().flat_map(|step| &step.faults);
-        let restarts = |it: &Choice| it.name == super::fault_set::ALL || faults::restarts(&it.name);
+        let restarts = |it: &Choice| it.name == super::fault_set::ALL || faults::may_restart(&it.name);
         let make = |it: &Choice| registry.make_workload(&it.name, &it.options).ok();
         let overwrites = |it: &Choice| make(it).is_some_and(|it| it.functions().contains(&"write"));
         let is_due = self.faults.iter().flatten().chain(scheduled).any(restarts)
@@ -220,6 +220,8 @@ mod tests {
         for (workload, fault, is_named) in [
             ("register", "kill", true),
             ("register", "failpoint-power-loss", true),
+            ("register", "disk-full", true),
+            ("register", "upgrade", true),
             ("register", "partition", false),
             ("set", "kill", false),
         ] {

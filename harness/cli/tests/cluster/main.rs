@@ -21,6 +21,7 @@ mod experiments;
 mod explained;
 mod failed_children;
 mod faults;
+mod file_calls;
 mod gate;
 mod generated;
 mod hunts;
@@ -101,6 +102,7 @@ fn main() -> ExitCode {
             generated::tests(),
             dialogue::tests(),
             disks::tests(),
+            file_calls::tests(),
             maelstrom::tests(),
             replay::tests(),
             opinions::tests(),

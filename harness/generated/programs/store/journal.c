@@ -70,7 +70,8 @@ void open_journal(void (*replay)(long now, const char *request)) {
 void append_to_journal(long now, const char *request) {
     char *text, *line;
     int bytes = asprintf(&text, " %ld %s", now, request) < 0 ? -1 : asprintf(&line, "%x%s\n", checksum(text), text);
-    if (bytes < 0 || write(journal, line, bytes) != bytes) die("writing the journal");
+    ssize_t written = bytes < 0 ? -1 : write(journal, line, bytes);
+    if (written < 0 || (written < bytes && !sabotaged("short-write"))) die("writing the journal");
     length += bytes;
     free(text), free(line);
     if (is("sync", "lazy") || sabotaged("no-flush") || is("sync", "O_DSYNC")) return;

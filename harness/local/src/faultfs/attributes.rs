@@ -36,13 +36,24 @@ pub(super) fn attributes(shared: &Shared, metadata: &std::fs::Metadata) -> io::R
         crtime: UNIX_EPOCH,
         kind,
         perm: (metadata.mode() & 0o7777) as u16,
-        nlink: u32::try_from(metadata.nlink()).unwrap_or(u32::MAX),
+        nlink: u32::try_from(links(shared, metadata)?).unwrap_or(u32::MAX),
         uid,
         gid,
         rdev: 0,
         blksize: 4096,
         flags: 0,
     })
+}
+
+/// The number of a file's links, without those that only keep it for a power loss.
+fn links(shared: &Shared, metadata: &std::fs::Metadata) -> io::Result<u64> {
+    let ino = shared.number_of(metadata);
+    if metadata.is_dir() || metadata.nlink() <= 1 {
+        return Ok(if shared.tree().nameless(ino).is_some() { 0 } else { metadata.nlink() });
+    }
+    // The journal keeps the two counts from changing.
+    let journal = shared.journal();
+    Ok(shared.reach(ino)?.metadata()?.nlink().saturating_sub(journal.links_aside(ino)))
 }
 
 fn time(seconds: i64, nanos: i64) -> SystemTime {

@@ -1,6 +1,6 @@
 //! Data of files: reading, writing, resizing, syncing.
 
-use std::fs::{File, Metadata, OpenOptions};
+use std::fs::{File, Metadata};
 use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
@@ -47,6 +47,7 @@ impl Shared {
         let length = data.len() as u64;
         self.rules.counts.writes.add(1);
         self.keep_stale(open, offset, length)?;
+        lock(&open.state.room).write(open.size(), offset..offset + length);
         self.change(
             &open.state,
             |undo| undo.record_write(&open.file, offset, length, Instant::now()),
@@ -89,28 +90,17 @@ impl Shared {
         self.let_kernel_forget(&Forgotten { inodes, ..Forgotten::default() });
     }
 
-    /// Whether a write needs more room than the file has.
-    pub fn grows(&self, open: &OpenFile, offset: u64, length: u64) -> bool {
-        open.file.metadata().is_ok_and(|metadata| offset + length > metadata.len())
-    }
-
     /// Changes a file's size.
     pub fn resize(&self, ino: u64, open: Option<&OpenFile>, size: u64) -> io::Result<()> {
-        let (file, state) = match open {
-            Some(open) => (open.file.clone(), open.state.clone()),
-            None => {
-                let state = self.tree().state(ino).ok_or_else(|| os(libc::ESTALE))?;
-                let file = match self.path(ino) {
-                    Ok(path) => Arc::new(OpenOptions::new().read(true).write(true).open(path)?),
-                    Err(nameless) => lock(&state.opened).upgrade().ok_or(nameless)?,
-                };
-                (file, state)
-            }
+        let OpenFile { file, state, .. } = match open {
+            Some(open) => open,
+            None => &self.open(ino, libc::O_RDWR)?,
         };
+        lock(&state.room).resize(file.metadata()?.len(), size);
         let era = self.journal().systems.era();
         self.change(
-            &state,
-            |undo| undo.record_resize_in(era, &file, size, Instant::now()),
+            state,
+            |undo| undo.record_resize_in(era, file, size, Instant::now()),
             || file.set_len(size),
         )
     }
@@ -133,17 +123,25 @@ impl Shared {
                 _ => Err(io::Error::last_os_error()),
             }
         };
+        lock(&open.state.room).allocate(open.size(), offset..offset + length, mode);
         let zeroes = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
+        let size = open.file.metadata()?.len();
+        let size = if mode & libc::FALLOC_FL_KEEP_SIZE != 0 { size } else { size.max(offset + length) };
         if zeroes {
             self.change(
                 &open.state,
-                |undo| undo.record_write(&open.file, offset, length, Instant::now()),
+                |undo| {
+                    undo.record_write(
+                        &open.file,
+                        offset,
+                        length.min(size.saturating_sub(offset)),
+                        Instant::now(),
+                    )
+                },
                 allocate,
             )
         } else {
             // Only the size can change, and only upwards.
-            let size = open.file.metadata()?.len();
-            let size = if mode & libc::FALLOC_FL_KEEP_SIZE != 0 { size } else { size.max(offset + length) };
             let era = self.journal().systems.era();
             self.change(
                 &open.state,
@@ -160,7 +158,7 @@ impl Shared {
         record: impl FnOnce(&mut Undo) -> io::Result<u64>,
         make: impl FnOnce() -> io::Result<()>,
     ) -> io::Result<()> {
-        let (remembered, made) = {
+        let (all, made) = {
             let _gate = self.enter();
             let mut undo = lock(&state.undo);
             let first = undo.is_empty();
@@ -168,10 +166,11 @@ impl Shared {
             if first {
                 self.dirty().insert(state.ino, state.clone());
             }
+            // The bytes are counted under the lock, because a flush subtracts them as soon as it gets that.
+            let all = self.undo_bytes.fetch_add(remembered, Relaxed) + remembered;
             // A change that fails may have been made in part, so what undoes it stays.
-            (remembered, make())
+            (all, make())
         };
-        let all = self.undo_bytes.fetch_add(remembered, Relaxed) + remembered;
         if all > self.options.undo_limit_bytes {
             self.write_back_until(|| self.undo_bytes.load(Relaxed) <= self.options.undo_limit_bytes / 2);
         }
@@ -236,7 +235,7 @@ impl Shared {
             (self.journal().begin_flush(ino, Flushed::Folder, None), self.epoch.load(Relaxed))
         };
         if self.options.sync {
-            File::open(self.path(ino)?)?.sync_all()?;
+            self.reach(ino)?.with_path(|path| File::open(path))?.sync_all()?;
         }
         let _gate = self.enter();
         if epoch == self.epoch.load(Relaxed) {
@@ -296,18 +295,8 @@ impl Shared {
         files.iter().map(|state| lock(&state.undo).unsynced_bytes()).sum()
     }
 
-    /// The attributes of a file, and whether it has a name.
-    pub fn metadata(&self, ino: u64, open: Option<&OpenFile>) -> io::Result<(Metadata, bool)> {
-        let path = self.path(ino);
-        let named = path.is_ok();
-        let metadata = match (open, path) {
-            (Some(open), _) => open.file.metadata()?,
-            (None, Ok(path)) => path.symlink_metadata()?,
-            (None, Err(nameless)) => {
-                let opened = self.tree().state(ino).and_then(|state| lock(&state.opened).upgrade());
-                opened.ok_or(nameless)?.metadata()?
-            }
-        };
-        Ok((metadata, named))
+    /// The attributes of a file.
+    pub fn metadata(&self, ino: u64, open: Option<&OpenFile>) -> io::Result<Metadata> {
+        open.map_or_else(|| self.reach(ino)?.metadata(), |open| open.file.metadata())
     }
 }

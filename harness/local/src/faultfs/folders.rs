@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use squall_cluster::exchange;
 
+use super::anchor::Anchor;
 use super::journal::{Change, Place};
 use super::options::Owner;
 use super::state::{OpenFile, Shared, os};
@@ -29,9 +30,9 @@ pub(super) struct Creator {
 impl Shared {
     /// Finds a name. The kernel counts that it has learnt of the file.
     pub fn lookup(&self, place: Place) -> io::Result<Metadata> {
-        let path = self.root.join(self.tree().path_of(&place)?);
-        let metadata = path.symlink_metadata()?;
-        self.tree_mut().learn(place, self.number_of(&metadata), metadata.is_dir());
+        let mut tree = self.tree_mut();
+        let metadata = self.root.join(tree.path_of(&place)?).symlink_metadata()?;
+        tree.learn(place, self.number_of(&metadata), metadata.is_dir());
         Ok(metadata)
     }
 
@@ -68,8 +69,9 @@ impl Shared {
     pub fn make_folder(&self, place: Place, creator: Creator) -> io::Result<Metadata> {
         self.appear(place, |path| {
             std::fs::DirBuilder::new().mode(0o700).create(path)?;
+            let inherited = path.metadata()?.mode() & libc::S_ISGID;
             self.give(path, creator)?;
-            std::fs::set_permissions(path, Permissions::from_mode(creator.mode & 0o7777))
+            std::fs::set_permissions(path, Permissions::from_mode(creator.mode & 0o7777 | inherited))
         })
     }
 
@@ -100,8 +102,8 @@ impl Shared {
 
     /// Gives a file one more name.
     pub fn link(&self, ino: u64, place: Place) -> io::Result<Metadata> {
-        let existing = self.path(ino)?;
-        self.appear(place, |path| std::fs::hard_link(&existing, path))
+        let existing = self.reach(ino)?;
+        self.appear(place, |path| existing.link(path))
     }
 
     /// Makes a name appear and notes it.
@@ -118,10 +120,13 @@ impl Shared {
         Ok(metadata)
     }
 
-    /// Files belong to who creates them, as far as the server may give them away.
+    /// Files belong to who creates them, as far as the server may give them away. A folder may pass on its group.
     fn give(&self, path: &Path, creator: Creator) -> io::Result<()> {
         match self.options.owner {
-            Owner::Same => std::os::unix::fs::lchown(path, Some(creator.uid), Some(creator.gid)),
+            Owner::Same => {
+                let inherits = path.parent().unwrap_or(path).metadata()?.mode() & libc::S_ISGID != 0;
+                std::os::unix::fs::lchown(path, Some(creator.uid), (!inherits).then_some(creator.gid))
+            }
             Owner::Single { .. } => Ok(()),
         }
     }
@@ -130,8 +135,10 @@ impl Shared {
     pub fn remove(&self, place: &Place, folder: bool) -> io::Result<()> {
         let _gate = self.enter();
         let mut journal = self.journal();
-        let path = self.root.join(self.tree().path_of(place)?);
-        let metadata = path.symlink_metadata()?;
+        let mut tree = self.tree_mut();
+        let path = self.root.join(tree.path_of(place)?);
+        let anchor = Anchor::at(&path)?;
+        let metadata = anchor.metadata()?;
         match (folder, metadata.is_dir()) {
             (true, false) => return Err(os(libc::ENOTDIR)),
             (false, true) => return Err(os(libc::EISDIR)),
@@ -141,7 +148,7 @@ impl Shared {
         let aside = self.new_aside();
         std::fs::rename(&path, &aside)?;
         let ino = self.number_of(&metadata);
-        self.tree_mut().remove_name(ino, place);
+        tree.unlink(ino, place, anchor);
         journal.push(Change::Removed { place: place.clone(), ino, aside });
         Ok(())
     }
@@ -150,16 +157,16 @@ impl Shared {
     pub fn rename(&self, from: &Place, to: &Place, flags: u32) -> io::Result<()> {
         let _gate = self.enter();
         let mut journal = self.journal();
-        let (source, target) = {
-            let tree = self.tree();
-            (self.root.join(tree.path_of(from)?), self.root.join(tree.path_of(to)?))
-        };
+        let mut tree = self.tree_mut();
+        let (source, target) = (self.root.join(tree.path_of(from)?), self.root.join(tree.path_of(to)?));
         let ino = self.number_of(&source.symlink_metadata()?);
         let existing = target.symlink_metadata().ok();
         let change = match existing {
             Some(existing) if flags & libc::RENAME_EXCHANGE != 0 => {
                 exchange(&source, &target)?;
                 let inos = [ino, self.number_of(&existing)];
+                tree.move_name(inos[0], from, to);
+                tree.move_name(inos[1], to, from);
                 Change::Exchanged { one: from.clone(), other: to.clone(), inos }
             }
             None if flags & libc::RENAME_EXCHANGE != 0 => return Err(os(libc::ENOENT)),
@@ -169,30 +176,20 @@ impl Shared {
             existing => {
                 let replaced = match existing {
                     Some(existing) => {
-                        Some((self.number_of(&existing), self.replace(&source, &target, &existing)?))
+                        let (its, anchor) = (self.number_of(&existing), Anchor::at(&target)?);
+                        let aside = self.replace(&source, &target, &existing)?;
+                        tree.unlink(its, to, anchor);
+                        Some((its, aside))
                     }
                     None => {
                         std::fs::rename(&source, &target)?;
                         None
                     }
                 };
+                tree.move_name(ino, from, to);
                 Change::Renamed { from: from.clone(), to: to.clone(), ino, replaced }
             }
         };
-        let mut tree = self.tree_mut();
-        match &change {
-            Change::Exchanged { inos: [one, other], .. } => {
-                tree.move_name(*one, from, to);
-                tree.move_name(*other, to, from);
-            }
-            Change::Renamed { replaced, .. } => {
-                if let Some((replaced, _)) = replaced {
-                    tree.remove_name(*replaced, to);
-                }
-                tree.move_name(ino, from, to);
-            }
-            Change::Appeared { .. } | Change::Removed { .. } => {}
-        }
         journal.push(change);
         Ok(())
     }
@@ -219,7 +216,7 @@ impl Shared {
 
     /// What is in a folder now: number, kind and name of each entry.
     pub fn list(&self, ino: u64) -> io::Result<Listing> {
-        let entries = std::fs::read_dir(self.path(ino)?)?;
+        let entries = self.reach(ino)?.with_path(|path| std::fs::read_dir(path))?;
         let listed = entries.map(|entry| {
             let entry = entry?;
             let number = self.number_of(&entry.metadata()?);
@@ -234,14 +231,14 @@ impl Shared {
         let permissions = Permissions::from_mode(mode & 0o7777);
         match open {
             Some(open) => open.file.set_permissions(permissions),
-            None => std::fs::set_permissions(self.path(ino)?, permissions),
+            None => self.reach(ino)?.with_path(|path| std::fs::set_permissions(path, permissions)),
         }
     }
 
     /// Gives a file to somebody else.
     pub fn set_owner(&self, ino: u64, uid: Option<u32>, gid: Option<u32>) -> io::Result<()> {
         match self.options.owner {
-            Owner::Same => std::os::unix::fs::lchown(self.path(ino)?, uid, gid),
+            Owner::Same => self.reach(ino)?.with_path(|path| std::os::unix::fs::chown(path, uid, gid)),
             Owner::Single { uid: own_uid, gid: own_gid } => {
                 let stays = uid.is_none_or(|uid| uid == own_uid) && gid.is_none_or(|gid| gid == own_gid);
                 if stays { Ok(()) } else { Err(os(libc::EPERM)) }
@@ -253,12 +250,12 @@ impl Shared {
     pub fn set_times(&self, ino: u64, times: [Option<libc::timespec>; 2]) -> io::Result<()> {
         let omit = libc::timespec { tv_sec: 0, tv_nsec: libc::UTIME_OMIT };
         let times = times.map(|time| time.unwrap_or(omit));
-        let path = CString::new(self.path(ino)?.as_os_str().as_bytes())?;
-        // SAFETY: a C string and an array of two, as the call wants them.
-        let done = unsafe {
-            libc::utimensat(libc::AT_FDCWD, path.as_ptr(), times.as_ptr(), libc::AT_SYMLINK_NOFOLLOW)
-        };
-        if done < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
+        self.reach(ino)?.with_path(|path| {
+            let path = CString::new(path.as_os_str().as_bytes())?;
+            // SAFETY: a C string and an array of two, as the call wants them.
+            let done = unsafe { libc::utimensat(libc::AT_FDCWD, path.as_ptr(), times.as_ptr(), 0) };
+            if done < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
+        })
     }
 }
 

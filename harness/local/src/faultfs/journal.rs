@@ -102,6 +102,12 @@ impl Journal {
         self.first + self.changes.iter().take_while(|(made, _)| *made < instant).count() as u64
     }
 
+    /// How many links of a file are kept aside.
+    pub fn links_aside(&self, its: u64) -> u64 {
+        let is_it = |change: &Change| matches!(change, Change::Removed { ino, .. } | Change::Renamed { replaced: Some((ino, _)), .. } if *ino == its);
+        self.changes.iter().filter(|(_, change)| is_it(change)).count() as u64
+    }
+
     /// When the changes were made.
     pub fn times(&self) -> impl Iterator<Item = Instant> {
         self.changes.iter().map(|(made, _)| *made)

@@ -15,6 +15,7 @@
 //! Deliberately absent: extended attributes and device files; undoing changes of mode, owner and times;
 //! the range of `msync`, which the kernel does not tell FUSE file systems about.
 
+mod anchor;
 mod attributes;
 pub mod bench;
 mod damage;

@@ -76,6 +76,7 @@ impl Shared {
                     None => undo.lose(None)?,
                 }
             };
+            lock(&state.room).forget_holes();
             let mut stale = lock(&state.stale);
             if !stale.is_empty() {
                 stale.clear();

@@ -2,6 +2,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
@@ -17,7 +18,7 @@ use squall_cluster::{DiskCall, DiskDecision};
 use super::attributes::{AttributeChange, attributes, timespec};
 use super::folders::Creator;
 use super::journal::Place;
-use super::state::{OpenFile, Shared};
+use super::state::{OpenFile, Shared, lock};
 
 /// How long the kernel may believe what it was told. Changes that it did not ask for are announced to it.
 const TTL: Duration = Duration::from_secs(1);
@@ -43,6 +44,27 @@ impl Server {
         }
         let path = self.shared.tree().path(ino).unwrap_or_default();
         self.shared.rules.decide(call, path.as_os_str().as_encoded_bytes(), bytes, grows(), Instant::now())
+    }
+
+    /// What faults make of a write, and how many bytes it writes. A store to a mapping has happened already, so it always has room.
+    fn decide_write(
+        &self,
+        ino: u64,
+        open: &OpenFile,
+        range: Range<u64>,
+        is_mapped: bool,
+    ) -> (DiskDecision, u32) {
+        let (rules, length) = (&self.shared.rules, range.end - range.start);
+        if !rules.any() {
+            return (DiskDecision::default(), length as u32);
+        }
+        let fitting =
+            if is_mapped { length } else { lock(&open.state.room).fitting(open.size(), range.clone()) };
+        let decision = self.decide(DiskCall::Write, ino, length, || fitting < length);
+        match rules.shorten(&decision, &ino.to_le_bytes(), range, fitting) {
+            Some(bytes) => (DiskDecision { refuse: None, ..decision }, bytes as u32),
+            None => (decision, length as u32),
+        }
     }
 
     /// What faults make of a call on a name.
@@ -74,10 +96,7 @@ impl Server {
 
     /// The attributes of a file that has been looked up, whether it still has a name or not.
     fn known_attributes(&self, ino: u64, open: Option<&OpenFile>) -> io::Result<FileAttr> {
-        let (metadata, named) = self.shared.metadata(ino, open)?;
-        let attributes = self.attributes(&metadata)?;
-        // What is kept aside has a name behind the scenes.
-        Ok(if named { attributes } else { FileAttr { nlink: 0, ..attributes } })
+        self.attributes(&self.shared.metadata(ino, open)?)
     }
 
     fn answer_entry(
@@ -179,9 +198,7 @@ impl Filesystem for Server {
         let open = handle.and_then(|handle| self.shared.handle(handle.0).ok());
         let decision = match size {
             None => DiskDecision::default(),
-            Some(size) => self.decide(DiskCall::Truncate, ino.0, 0, || {
-                self.shared.metadata(ino.0, open.as_deref()).is_ok_and(|(metadata, _)| size > metadata.len())
-            }),
+            Some(_) => self.decide(DiskCall::Truncate, ino.0, 0, || false),
         };
         let work = || {
             self.set_attributes(ino.0, open.as_deref(), &change)?;
@@ -194,7 +211,7 @@ impl Filesystem for Server {
     }
 
     fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
-        match self.shared.path(ino.0).and_then(std::fs::read_link) {
+        match self.shared.reach(ino.0).and_then(|file| file.read_link()) {
             Ok(target) => reply.data(target.as_os_str().as_encoded_bytes()),
             Err(error) => reply.error(error.into()),
         }
@@ -333,18 +350,18 @@ impl Filesystem for Server {
         _owner: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        let length = data.len() as u32;
         let open = match self.shared.handle(handle.0) {
             Ok(open) => open,
             Err(error) => return reply.error(error.into()),
         };
-        if write_flags.contains(WriteFlags::FUSE_WRITE_CACHE) {
+        let is_mapped = write_flags.contains(WriteFlags::FUSE_WRITE_CACHE);
+        if is_mapped {
             self.shared.note_mapping(&open.state, &open.state.is_mapped);
         }
-        let grows = || self.shared.grows(&open, offset, length.into());
-        let decision = self.decide(DiskCall::Write, ino.0, length.into(), grows);
+        let (decision, length) =
+            self.decide_write(ino.0, &open, offset..offset + data.len() as u64, is_mapped);
         let work = || {
-            self.shared.write(&open, offset, data)?;
+            self.shared.write(&open, offset, &data[..length as usize])?;
             // Threads that the mount's pid namespace does not see are all 0. Their flushes save the whole file.
             if flags.0 & libc::O_DSYNC != 0 && request.pid() != 0 {
                 open.wrote_synchronously(request.pid(), offset..offset + u64::from(length));
@@ -440,8 +457,13 @@ impl Filesystem for Server {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let decision = self.decide(DiskCall::Truncate, ino.0, 0, || mode & libc::FALLOC_FL_PUNCH_HOLE == 0);
-        let work = || self.shared.allocate(&*self.shared.handle(handle.0)?, offset, length, mode);
+        let open = match self.shared.handle(handle.0) {
+            Ok(open) => open,
+            Err(error) => return reply.error(error.into()),
+        };
+        let grows = || lock(&open.state.room).lacks_for(open.size(), offset..offset + length, mode);
+        let decision = self.decide(DiskCall::Truncate, ino.0, 0, grows);
+        let work = || self.shared.allocate(&open, offset, length, mode);
         self.answer_empty(decision, work, reply);
     }
 

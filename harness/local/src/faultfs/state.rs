@@ -1,13 +1,14 @@
 //! Everything that the file system knows, shared by the threads that serve it and by the harness.
 //!
 //! Locks are taken in this order: gate, journal, tree, then one file's undo log. Only the gate is ever held
-//! for the whole of an operation; a power loss holds it alone.
+//! for the whole of an operation; a power loss holds it alone. Whoever removes or moves a name holds the tree
+//! meanwhile, so that a path from the tree leads to the right file as long as that is held.
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::Sender;
@@ -16,6 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockRea
 use fuser::Notifier;
 use squall_cluster::DiskRules;
 
+use super::anchor::Anchor;
 use super::folders::Listing;
 use super::journal::{Change, Journal};
 use super::late::Late;
@@ -33,8 +35,12 @@ pub(super) struct OpenFile {
 
 impl OpenFile {
     pub fn new(file: Arc<File>, state: Arc<FileState>) -> Self {
-        *lock(&state.opened) = Arc::downgrade(&file);
         OpenFile { file, state, synchronous: Mutex::default() }
+    }
+
+    /// The file's size. An open descriptor always has one.
+    pub fn size(&self) -> u64 {
+        self.file.metadata().map_or(0, |metadata| metadata.len())
     }
 
     /// A thread has written a range with `O_DSYNC`. The kernel splits large writes.
@@ -147,9 +153,10 @@ impl Shared {
         lock(&self.dirty)
     }
 
-    /// A file's path in the machine's file system.
-    pub fn path(&self, ino: u64) -> io::Result<PathBuf> {
-        Ok(self.root.join(self.tree().path(ino)?))
+    /// The way to a file in the machine's file system, whether it has a name or not.
+    pub fn reach(&self, ino: u64) -> io::Result<Anchor> {
+        let tree = self.tree();
+        tree.nameless(ino).cloned().map_or_else(|| Anchor::at(&self.root.join(tree.path(ino)?)), Ok)
     }
 
     /// A path that nothing has, to keep a removed file at.
@@ -159,15 +166,19 @@ impl Shared {
 
     /// Changes of folders up to this position have become durable.
     pub fn commit(&self, position: u64) {
-        let committed = self.journal().commit(position);
-        self.sweep(&committed);
+        let mut journal = self.journal();
+        self.sweep(&journal.commit(position));
     }
 
     /// Deletes what these changes kept aside.
     pub fn sweep(&self, changes: &[Change]) {
         for aside in changes.iter().filter_map(Change::aside) {
-            // The sweeper lives as long as this does.
-            self.sweeper.send(aside.clone()).ok();
+            // Programs can count the links of a file that has others, so this one goes at once.
+            let has_others = aside.symlink_metadata().is_ok_and(|it| !it.is_dir() && it.nlink() > 1);
+            if !has_others || std::fs::remove_file(aside).is_err() {
+                // The sweeper lives as long as this does.
+                self.sweeper.send(aside.clone()).ok();
+            }
         }
     }
 
@@ -217,14 +228,13 @@ impl Shared {
 
     /// Opens a file that exists for what a program wants to do with it.
     pub fn open(&self, ino: u64, flags: i32) -> io::Result<OpenFile> {
-        let path = self.path(ino)?;
         let writes = flags & libc::O_ACCMODE != libc::O_RDONLY;
         let state = self.tree().state(ino).ok_or_else(|| os(libc::ESTALE))?;
         let mut options = OpenOptions::new();
         // Undoing a write needs to read what was there. The kernel says where to append; O_APPEND would
         // override it.
-        options.read(true).write(writes).custom_flags(libc::O_NOFOLLOW);
-        Ok(OpenFile::new(Arc::new(options.open(path)?), state))
+        options.read(true).write(writes);
+        Ok(OpenFile::new(Arc::new(self.reach(ino)?.with_path(|path| options.open(path))?), state))
     }
 }
 

@@ -4,14 +4,15 @@
 //! bookkeeping but their names. Paths are put together when they are needed.
 
 use std::collections::HashMap;
-use std::fs::File;
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex};
 
 use squall_cluster::Undo;
+use squall_cluster::internal::Room;
 
+use super::anchor::Anchor;
 use super::journal::Place;
 use super::reads::StaleBlocks;
 
@@ -24,8 +25,7 @@ pub(super) struct FileState {
     pub ino: u64,
     pub undo: Mutex<Undo>,
     pub stale: Mutex<StaleBlocks>,
-    /// The latest descriptor of it that was opened: how to reach it when it has no name.
-    pub opened: Mutex<Weak<File>>,
+    pub room: Mutex<Room>,
     /// Whether it was written through a mapping, and whether it has had a flush that `msync` may have asked for.
     pub is_mapped: AtomicBool,
     pub has_data_flush: AtomicBool,
@@ -37,6 +37,22 @@ struct Node {
     lookups: u64,
     folder: bool,
     state: Arc<FileState>,
+    /// Present while the kernel knows a file without a name. It also keeps the number from being used again.
+    nameless: Option<Anchor>,
+}
+
+impl Node {
+    fn new(ino: u64, folder: bool) -> Node {
+        let state = Arc::new(FileState { ino, ..FileState::default() });
+        Node { names: Vec::new(), lookups: 0, folder, state, nameless: None }
+    }
+
+    fn add_name(&mut self, place: &Place) {
+        self.nameless = None;
+        if !self.names.contains(place) {
+            self.names.push(place.clone());
+        }
+    }
 }
 
 /// All files that the kernel knows, and folders that it knew.
@@ -47,12 +63,12 @@ pub(super) struct Tree {
 
 impl Tree {
     pub fn new() -> Self {
-        let root = Node { names: Vec::new(), lookups: 1, folder: true, state: Tree::state_of(ROOT) };
-        Tree { nodes: HashMap::from([(ROOT, root)]) }
+        Tree { nodes: HashMap::from([(ROOT, Node { lookups: 1, ..Node::new(ROOT, true) })]) }
     }
 
-    fn state_of(ino: u64) -> Arc<FileState> {
-        Arc::new(FileState { ino, ..FileState::default() })
+    /// The way to a file that has lost its last name.
+    pub fn nameless(&self, ino: u64) -> Option<&Anchor> {
+        self.nodes.get(&ino)?.nameless.as_ref()
     }
 
     /// A file's path, relative to the root: by one of its names.
@@ -86,17 +102,13 @@ impl Tree {
 
     /// The kernel has learnt of a file by this name.
     pub fn learn(&mut self, place: Place, ino: u64, folder: bool) -> Arc<FileState> {
-        let state = || Tree::state_of(ino);
-        let node = self.nodes.entry(ino);
-        let node = node.or_insert_with(|| Node { names: Vec::new(), lookups: 0, folder, state: state() });
+        let node = self.nodes.entry(ino).or_insert_with(|| Node::new(ino, folder));
         if node.names.is_empty() && node.folder != folder {
             // The number of a file that is gone, used again.
-            *node = Node { names: Vec::new(), lookups: 0, folder, state: state() };
+            *node = Node::new(ino, folder);
         }
         node.lookups += 1;
-        if !node.names.contains(&place) {
-            node.names.push(place);
-        }
+        node.add_name(&place);
         node.state.clone()
     }
 
@@ -105,6 +117,7 @@ impl Tree {
     pub fn forget(&mut self, ino: u64, times: u64) {
         if let Some(node) = self.nodes.get_mut(&ino) {
             node.lookups = node.lookups.saturating_sub(times);
+            node.nameless.take_if(|_| node.lookups == 0);
             if node.lookups == 0 && !node.folder {
                 self.nodes.remove(&ino);
             }
@@ -117,8 +130,8 @@ impl Tree {
 
     /// A file has one more name. Nothing happens if the kernel does not know the file.
     pub fn add_name(&mut self, ino: u64, place: &Place) {
-        if let Some(node) = self.nodes.get_mut(&ino).filter(|node| !node.names.contains(place)) {
-            node.names.push(place.clone());
+        if let Some(node) = self.nodes.get_mut(&ino) {
+            node.add_name(place);
         }
     }
 
@@ -126,6 +139,15 @@ impl Tree {
     pub fn move_name(&mut self, ino: u64, from: &Place, to: &Place) {
         self.remove_name(ino, from);
         self.add_name(ino, to);
+    }
+
+    /// A name was removed or replaced. Programs may still have the file open.
+    pub fn unlink(&mut self, ino: u64, place: &Place, anchor: Anchor) {
+        self.remove_name(ino, place);
+        if let Some(node) = self.nodes.get_mut(&ino).filter(|node| node.names.is_empty() && node.lookups > 0)
+        {
+            node.nameless = Some(anchor);
+        }
     }
 
     /// A file has lost a name.

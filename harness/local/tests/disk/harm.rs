@@ -114,12 +114,13 @@ fn full(stage: &Stage) {
     assert_eq!(errno(file.write_all_at(&[3; 10], 8190)), libc::ENOSPC);
     assert_eq!(errno(fs::write(stage.path("g"), b"")), libc::ENOSPC);
     assert_eq!(errno(fs::create_dir(stage.path("d"))), libc::ENOSPC);
-    assert_eq!(errno(file.set_len(10_000)), libc::ENOSPC);
+    file.set_len(10_000).unwrap();
+    assert_eq!(errno(file.write_all_at(&[3; 10], 9000)), libc::ENOSPC);
     fs::rename(stage.path("f"), stage.path("h")).unwrap();
     let stat = nix::sys::statvfs::statvfs(&stage.data).unwrap();
     assert_eq!(stat.blocks_available(), 0);
     fs::remove_file(stage.path("h")).unwrap();
-    assert_eq!(stage.counters().no_space_errors, 4);
+    assert_eq!(stage.counters().no_space_errors, 5);
     stage.faults(&[]);
     stage.write("g", b"room again");
 }

@@ -35,7 +35,7 @@ pub enum Touch {
     Rename,
     /// Flushes a file; `flags` are [`DATA_ONLY`] and [`ONLY_WRITTEN`].
     Flush,
-    /// Flushes `len` bytes of the file that is mapped at the address `at[1]`.
+    /// Flushes `len` bytes of the file that is mapped at the address `at[1]`. The harness lowers `len` to the mapping's end.
     FlushMapped,
     /// The flush is over.
     Flushed,
@@ -62,6 +62,10 @@ impl Touched {
 
     fn file(how: Touch, descriptor: u64) -> Touched {
         Touched { how, at: [descriptor, 0], ..Touched::NOT }
+    }
+
+    fn mapped(address: u64, len: u64) -> Touched {
+        Touched { how: Touch::FlushMapped, at: [HERE, address], offset: 0, len, flags: DATA_ONLY }
     }
 }
 
@@ -133,9 +137,7 @@ impl Kernel {
                 Touched { flags, ..Touched::file(Touch::Flush, a) }
             }
             nr::MSYNC if c & WAITS == 0 => Touched::NOT,
-            nr::MSYNC => {
-                Touched { how: Touch::FlushMapped, at: [HERE, a], offset: 0, len: b, flags: DATA_ONLY }
-            }
+            nr::MSYNC => Touched::mapped(a, b),
             _ => self.writing(call, program),
         };
         self.touched.how != Touch::Not
@@ -199,8 +201,17 @@ impl Kernel {
         match self.touched.how {
             // After a write that flushes: what that took, and what it returned.
             Touch::Flush => self.flush(self.touched.offset + late, self.touched.len),
-            Touch::FlushMapped => self.flush(late, 0),
-            Touch::Flushed => Step::Done(self.me().key as i64),
+            // Linux flushes the mappings in the range one after the other. The key is the number of bytes that are left.
+            Touch::FlushMapped => {
+                self.flush(late, call.args[0] + call.args[1] - self.touched.at[1] - self.touched.len)
+            }
+            Touch::Flushed => match self.me().key {
+                left @ 1.. if call.number == nr::MSYNC => {
+                    self.touched = Touched::mapped(call.args[0] + call.args[1] - left, left);
+                    Step::Disk
+                }
+                result => Step::Done(result as i64),
+            },
             Touch::Write if self.touched.flags & FLUSHES != 0 => match self.carry_out(call, program) {
                 Step::Done(written) if written > 0 => {
                     let Touched { at: [descriptor, _], offset, flags, .. } = self.touched;

@@ -18,7 +18,7 @@ mod stat;
 mod system;
 
 pub use inodes::{Inode, Inodes, Origin, Time, inode_key};
-pub use request::{Bytes, Found, Op, Request};
+pub use request::{Bytes, Found, HIDDEN_LINKS, IS_FULL, Op, Request};
 pub use system::{KERNEL_RELEASE, KERNEL_VERSION};
 
 use crate::file::native;
@@ -114,12 +114,16 @@ impl Kernel {
             nr::FACCESSAT2 => self.access(At::new(a, b).with(d), c, program),
 
             nr::CHMOD => self.chmod(At::cwd(a), b, program),
-            nr::FCHMOD => self.chmod(At::descriptor(a), b, program),
+            nr::FCHMOD => {
+                self.check_opened(a, program).and_then(|()| self.chmod(At::descriptor(a), b, program))
+            }
             nr::FCHMODAT => self.chmod(At::new(a, b), c, program),
             nr::FCHMODAT2 => self.chmod(At::new(a, b).with(d), c, program),
             nr::CHOWN => self.chown(At::cwd(a), [b, c], program),
             nr::LCHOWN => self.chown(At::cwd(a).with(NO_FOLLOW), [b, c], program),
-            nr::FCHOWN => self.chown(At::descriptor(a), [b, c], program),
+            nr::FCHOWN => {
+                self.check_opened(a, program).and_then(|()| self.chown(At::descriptor(a), [b, c], program))
+            }
             nr::FCHOWNAT => self.chown(At::new(a, b).with(e), [c, d], program),
             nr::UTIME | nr::UTIMES | nr::FUTIMESAT | nr::UTIMENSAT => self.set_times(call, program),
 

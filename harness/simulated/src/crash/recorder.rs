@@ -256,6 +256,11 @@ impl Recorder {
         self.failed.is_none() && self.failure.as_ref().is_some_and(|failure| failure.is_full)
     }
 
+    /// Whether calls fail by now because the disk is full.
+    pub fn has_filled_disk(&self) -> bool {
+        self.failed.is_some() && self.failure.as_ref().is_some_and(|failure| failure.is_full)
+    }
+
     /// The first write that is refused has room for so many bytes.
     pub fn wrote_short(&mut self, bytes: u64) {
         self.tape.short_write = Some(bytes);

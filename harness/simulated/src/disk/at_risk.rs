@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use squall_cluster::Undo;
+use squall_cluster::internal::Room;
 
 use super::mapped::Shadow;
 
@@ -17,14 +18,15 @@ pub(super) struct AtRisk {
     pub id: (u64, u64),
     pub file: Arc<File>,
     pub undo: Undo,
+    pub room: Room,
     /// Present once a program can write to the file through memory.
     pub shadow: Option<Shadow>,
 }
 
 impl AtRisk {
-    /// Whether a flush needs to know of it even if all of it is durable.
-    pub fn has_holes(&self) -> bool {
-        self.file.metadata().is_ok_and(|about| self.undo.has_holes(about.len()))
+    /// Whether a flush or a full disk needs to know of it even if all of it is durable.
+    pub fn is_sparse(&self) -> bool {
+        !self.room.is_plain() || self.file.metadata().is_ok_and(|about| self.undo.has_holes(about.len()))
     }
 
     /// Adds the stores to a range of a mapped file to the undo log.
@@ -37,6 +39,14 @@ impl AtRisk {
         self.record_stores(range.clone(), now)?;
         self.shadow.iter_mut().for_each(|shadow| shadow.expect(range.clone()));
         Ok(())
+    }
+
+    /// Where the file has blocks. Stores to a mapping fill holes unseen.
+    pub fn room(&mut self) -> &mut Room {
+        if self.shadow.is_some() {
+            self.room.forget_holes();
+        }
+        &mut self.room
     }
 
     pub fn write(&mut self, offset: u64, len: u64, now: Instant) -> io::Result<()> {

@@ -7,7 +7,6 @@
 mod asked;
 mod at_risk;
 mod crashes;
-mod full;
 mod lost;
 pub(crate) mod mapped;
 mod names;
@@ -123,6 +122,16 @@ impl Disks {
     /// negative the one at the address.
     pub fn map(&mut self, kernel: &Kernel, descriptor: i32, address: u64) -> io::Result<()> {
         self.with_disk(kernel, [Path::new(""); 2], |disk, by, _| disk.map(descriptor, address, by))
+    }
+
+    /// How many links of a file only keep it for a power loss. The running program must not count them.
+    pub fn hidden_links(&mut self, kernel: &Kernel, file: &Path) -> io::Result<u64> {
+        self.with_disk(kernel, [Path::new(""); 2], |disk, _, _| disk.hidden_links(file))
+    }
+
+    /// Whether a file lies on the running program's disk, and that is full.
+    pub fn is_full(&mut self, kernel: &Kernel, file: &Path) -> io::Result<bool> {
+        self.with_disk(kernel, [Path::new(""); 2], |disk, _, _| Ok(disk.is_full_at(file)))
     }
 
     /// The running program begins to flush its whole disk.

@@ -103,12 +103,9 @@ impl Names {
     /// Whether the file or folder at `path` has changed after the first `since` changes. With `data_only`,
     /// only its creation counts. Paths are followed back, because a snapshot does not keep the numbers of inodes.
     pub fn concern(&self, path: &Path, about: &Metadata, since: u64, data_only: bool) -> bool {
-        let is_other_name = |name: &Path| {
-            let is_same = |its: Metadata| (its.dev(), its.ino()) == (about.dev(), about.ino());
-            about.is_file()
-                && (about.nlink() > 1 || self.is_aside(path))
-                && name.symlink_metadata().is_ok_and(is_same)
-        };
+        let has_others =
+            about.is_file() && (about.nlink() > 1 || self.is_aside(path) || !is_name_of(path, about));
+        let is_other_name = |name: &Path| has_others && is_name_of(name, about);
         let mut then = path.to_owned();
         self.changes.iter().skip(since.saturating_sub(self.durable) as usize).rev().any(|(_, change)| {
             let is_it = |name: &PathBuf| *name == then || is_other_name(name);
@@ -126,6 +123,19 @@ impl Names {
     /// Whether this is where a removed file is or was kept.
     pub fn is_aside(&self, path: &Path) -> bool {
         path.starts_with(&self.aside)
+    }
+
+    /// How many links of the file that is or was at a path are kept aside.
+    pub fn links_aside(&self, path: &Path, about: &Metadata) -> u64 {
+        // The usual case needs no search.
+        if (about.is_dir() || about.nlink() == 1) && is_name_of(path, about) {
+            return self.is_aside(path).into();
+        }
+        self.changes
+            .iter()
+            .filter_map(|(_, change)| change.aside())
+            .filter(|name| is_name_of(name, about))
+            .count() as u64
     }
 
     /// The name that a file had which is kept aside at this path.
@@ -165,6 +175,10 @@ impl Names {
         self.commit(u64::MAX)?;
         Ok(Discarded { names: undone.len() as u64, survived: kept, ..Discarded::default() })
     }
+}
+
+fn is_name_of(name: &Path, about: &Metadata) -> bool {
+    name.symlink_metadata().is_ok_and(|its| (its.dev(), its.ino()) == (about.dev(), about.ino()))
 }
 
 fn remove_any(path: &Path) -> io::Result<()> {

@@ -10,7 +10,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use squall_cluster::internal::{Commits, Flushed, Journals, UNFLUSHED_FILES_MAX, journal_end};
+use squall_cluster::internal::{
+    Commits, Flushed, Journals, Room, UNFLUSHED_FILES_MAX, journal_end, short_write,
+};
 use squall_cluster::{
     Discarded, DiskCall, DiskDecision, DiskRules, PowerLoss, Random, Undo, UndoMark, exchange,
 };
@@ -18,11 +20,10 @@ use squall_kernel::disk::{DATA_ONLY, DONE, ONLY_WRITTEN, SHORTENS, Touch, Touche
 use squall_kernel::{NEVER, errno};
 
 use super::at_risk::AtRisk;
-use super::full::short_write;
 use super::lost::{Before, FileLoss};
 use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
-use super::program::Caller;
+use super::program::{Caller, Mapping};
 use crate::crash::Recorder;
 
 /// Data older than this is durable: kernels write it back by then.
@@ -31,6 +32,8 @@ const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
 const SEARCH_EVERY: Duration = Duration::from_secs(5);
 /// What a file is called whose name at the time of opening is gone for good.
 const REMOVED: &str = "(removed)";
+/// What a file is called that was opened without a name.
+const UNNAMED: &str = "(unnamed)";
 
 /// A file or folder of the data folder that a call is about.
 struct Found {
@@ -64,7 +67,7 @@ pub(super) struct NodeDisk {
     pub rules: DiskRules,
     /// Present while crash states are searched.
     pub recorder: Option<Recorder>,
-    /// How many bytes the call at hand may write, if not all. Whoever has told of the call takes it.
+    /// How many bytes the call at hand may write or flush, if not all. Whoever has told of the call takes it.
     pub shortened: Option<u64>,
     /// How many files became durable to make room. Whoever warns of that takes it.
     pub saved_early: u64,
@@ -110,7 +113,13 @@ impl NodeDisk {
         for old in &self.files {
             let file = Arc::new(open(&old.file)?);
             let id = file.metadata().map(|new| (new.dev(), new.ino()))?;
-            files.push(AtRisk { id, undo: old.undo.for_copy(&file), file, shadow: old.shadow.clone() });
+            files.push(AtRisk {
+                id,
+                undo: old.undo.for_copy(&file),
+                room: old.room.clone(),
+                file,
+                shadow: old.shadow.clone(),
+            });
         }
         for flush in flushes.values_mut() {
             let renamed = |(id, mark): &(_, UndoMark)| {
@@ -181,11 +190,13 @@ impl NodeDisk {
         Ok(self.found(link, real, metadata))
     }
 
-    /// A removed file matters while it can come back, or has another name.
+    /// Crash states concern a removed file only while it can come back, or has another name. Faults hit it as long as it is open.
     fn found(&self, link: PathBuf, real: PathBuf, metadata: Metadata) -> Option<Found> {
         let path = match self.names.is_aside(&real) {
+            // Linux calls a file from `O_TMPFILE` by its inode number, which differs from run to run.
+            false if is_unnamed(&real, &metadata) => real.with_file_name(UNNAMED),
             false => real.clone(),
-            true if metadata.nlink() == 0 => return None,
+            true if metadata.nlink() == 0 && self.recorder.is_some() => return None,
             true => self.names.former(&real).cloned().unwrap_or_else(|| self.root.join(REMOVED)),
         };
         self.name(&path).is_some().then_some(Found { link, real, path, metadata })
@@ -199,11 +210,38 @@ impl NodeDisk {
             None => {
                 self.make_room();
                 let file = Arc::new(File::options().read(true).write(true).open(at)?);
-                self.files.push(AtRisk { id, file, undo: Undo::default(), shadow: None });
+                self.files.push(AtRisk {
+                    id,
+                    file,
+                    undo: Undo::default(),
+                    room: Room::default(),
+                    shadow: None,
+                });
                 self.files.len() - 1
             }
         };
         Ok(&mut self.files[place])
+    }
+
+    /// Asks where a file has blocks.
+    fn ask_room<T>(&mut self, metadata: &Metadata, ask: impl FnOnce(&Room) -> T) -> T {
+        match self.files.iter_mut().find(|file| file.id == (metadata.dev(), metadata.ino())) {
+            Some(file) => ask(file.room()),
+            None => ask(&Room::default()),
+        }
+    }
+
+    /// See [`super::Disks::hidden_links`].
+    pub fn hidden_links(&self, file: &Path) -> io::Result<u64> {
+        let metadata = if is_descriptor(file) { file.metadata()? } else { file.symlink_metadata()? };
+        Ok(self.names.links_aside(&behind(file), &metadata))
+    }
+
+    /// See [`super::Disks::is_full`].
+    pub fn is_full_at(&self, file: &Path) -> bool {
+        let is_full = self.recorder.as_ref().map_or_else(|| self.rules.is_full(), Recorder::has_filled_disk);
+        let real = behind(file);
+        is_full && (self.name(&real).is_some() || self.names.is_aside(&real))
     }
 
     fn make_room(&mut self) {
@@ -232,15 +270,19 @@ impl NodeDisk {
             return Ok(0);
         };
         let offset = if touched.offset == NEVER { metadata.len() } else { touched.offset };
-        let grows = offset.saturating_add(touched.len) > metadata.len();
-        let fitting = short_write(offset, touched.len).max(metadata.len().saturating_sub(offset));
-        let can_fit = touched.at[1] == SHORTENS
-            && fitting > 0
-            && self.recorder.as_ref().is_some_and(Recorder::has_some_room);
-        let mut decision = self.decide(DiskCall::Write, &path, touched.len, grows, now);
-        if can_fit && decision.refuse.take().is_some() {
-            self.shortened = Some(fitting);
-            self.recorder.iter_mut().for_each(|recorder| recorder.wrote_short(fitting));
+        let range = offset..offset.saturating_add(touched.len);
+        let fitting = self.ask_room(&metadata, |room| room.fitting(metadata.len(), range.clone()));
+        let has_some_room = self.recorder.as_ref().is_some_and(Recorder::has_some_room);
+        let mut decision = self.decide(DiskCall::Write, &path, touched.len, fitting < touched.len, now);
+        if touched.at[1] == SHORTENS && decision.refuse.is_some() {
+            self.shortened = match has_some_room {
+                true => Some(short_write(offset, touched.len).max(fitting)).filter(|bytes| *bytes > 0),
+                false => self.rules.shorten(&decision, path.as_os_str().as_bytes(), range, fitting),
+            };
+        }
+        if let Some(bytes) = self.shortened {
+            decision.refuse = None;
+            self.recorder.iter_mut().for_each(|recorder| recorder.wrote_short(bytes));
         }
         let touched = &Touched { len: self.shortened.unwrap_or(touched.len), ..*touched };
         if decision.refuse.is_none() && metadata.is_file() {
@@ -249,6 +291,7 @@ impl NodeDisk {
             let at_risk = self.at_risk(&link, &metadata)?;
             let file = at_risk.file.clone();
             at_risk.write(offset, touched.len, now)?;
+            at_risk.room.write(metadata.len(), offset..offset.saturating_add(touched.len));
             self.record(|recorder| {
                 recorder.changes(&file, &path, offset..offset.saturating_add(touched.len))
             })?;
@@ -280,14 +323,20 @@ impl NodeDisk {
             _ if touched.flags & KEEP_SIZE != 0 => size,
             _ => size.max(end),
         };
-        let decision = self.decide(DiskCall::Truncate, &path, 0, wanted > size, now);
+        let (allocates, mode) = (touched.how == Touch::Allocate, touched.flags as i32);
+        let grows =
+            allocates && self.ask_room(&metadata, |room| room.lacks_for(size, touched.offset..end, mode));
+        let decision = self.decide(DiskCall::Truncate, &path, 0, grows, now);
         if decision.refuse.is_none() {
             let era = self.journals.era();
             let at_risk = self.at_risk(&link, &metadata)?;
-            let (file, clears) =
-                (at_risk.file.clone(), touched.how == Touch::Allocate && touched.flags & CLEARS != 0);
+            let (file, clears) = (at_risk.file.clone(), allocates && touched.flags & CLEARS != 0);
+            match allocates {
+                true => at_risk.room.allocate(size, touched.offset..end, mode),
+                false => at_risk.room.resize(size, wanted),
+            }
             match clears {
-                true => at_risk.write(touched.offset, touched.len, now)?,
+                true => at_risk.write(touched.offset, end.min(wanted).saturating_sub(touched.offset), now)?,
                 false => at_risk.resize(wanted, era, now)?,
             }
             self.record(|recorder| {
@@ -314,6 +363,7 @@ impl NodeDisk {
             let at_risk = self.at_risk(path, &metadata)?;
             let file = at_risk.file.clone();
             at_risk.resize(0, era, now)?;
+            at_risk.room.resize(metadata.len(), 0);
             self.record(|recorder| recorder.changes(&file, path, 0..0))?;
         }
         Ok(answer(&decision))
@@ -391,14 +441,18 @@ impl NodeDisk {
     fn flush(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
         self.flushes.remove(&by.thread);
         let found = match touched.how {
-            Touch::FlushMapped => self.mapped(touched.at[1], by)?,
+            Touch::FlushMapped => {
+                let mapping = by.mapping(touched.at[1])?;
+                self.shortened = mapping.as_ref().map(|it| touched.len.min(it.rest));
+                mapping.and_then(|it| self.mapped(it))
+            }
             _ => self.described(touched.at[0], by)?.map(|found| (found, touched.at[1])),
         };
         let Some((Found { real, path, metadata, .. }, offset)) = found else { return Ok(0) };
         let range = match offset {
             _ if touched.how == Touch::Flush && touched.flags & ONLY_WRITTEN == 0 => WHOLE,
             NEVER => metadata.len().saturating_sub(touched.len)..metadata.len(),
-            _ => offset..offset.saturating_add(touched.len),
+            _ => offset..offset.saturating_add(self.shortened.unwrap_or(touched.len)),
         };
         let call = if metadata.is_dir() { DiskCall::FsyncFolder } else { DiskCall::Fsync };
         let decision = self.decide(call, &path, 0, false, now);
@@ -457,13 +511,12 @@ impl NodeDisk {
         Ok(answer(&decision) as u64)
     }
 
-    /// The file of the data folder that is mapped at an address, with the address's offset in it.
-    fn mapped(&self, address: u64, by: &Caller) -> io::Result<Option<(Found, u64)>> {
-        let Some((real, inode, offset)) = by.mapped(address)? else { return Ok(None) };
+    /// The file of the data folder behind a mapping, with the offset in it.
+    fn mapped(&self, mapping: Mapping) -> Option<(Found, u64)> {
+        let (real, inode, offset) = mapping.shared?;
         let known = || self.files.iter().find(|file| file.id.1 == inode)?.file.metadata().ok();
-        let metadata = real.metadata().ok().or_else(known);
-        let found = metadata.and_then(|metadata| self.found(real.clone(), undeleted(real), metadata));
-        Ok(found.map(|found| (found, offset)))
+        let metadata = real.metadata().ok().or_else(known)?;
+        Some((self.found(real.clone(), undeleted(real), metadata)?, offset))
     }
 
     /// See [`super::Disks::map`].
@@ -473,7 +526,7 @@ impl NodeDisk {
                 self.note_outside(descriptor, by);
                 self.described(descriptor, by)?
             }
-            Err(_) => self.mapped(address, by)?.map(|(found, _)| found),
+            Err(_) => by.mapping(address)?.and_then(|it| self.mapped(it)).map(|(found, _)| found),
         };
         let Some(Found { link, path, metadata, .. }) = found else { return Ok(()) };
         let file = self.at_risk(&link, &metadata)?;
@@ -553,7 +606,7 @@ impl NodeDisk {
             // Programs may still have it mapped. The caller may change it next, which is durable too.
             file.shadow.iter_mut().for_each(|shadow| shadow.expect(WHOLE));
         }
-        self.files.retain(|file| file.shadow.is_some() || file.has_holes());
+        self.files.retain(|file| file.shadow.is_some() || file.is_sparse());
         self.saved_early = 0;
         self.flushes.clear();
         self.names.commit(u64::MAX)
@@ -583,7 +636,8 @@ impl NodeDisk {
             sum.torn_writes += lost.torn_writes;
             sum.files += lost.files;
             sum.survived += lost.survived;
-            self.files.extend(file.has_holes().then_some(AtRisk { shadow: None, ..file }));
+            file.room.forget_holes();
+            self.files.extend(file.is_sparse().then_some(AtRisk { shadow: None, ..file }));
         }
         let names = self.names.lose(torn.map(|(_, end)| end))?;
         let lost = Discarded { names: names.names, survived: sum.survived + names.survived, ..sum };
@@ -617,6 +671,20 @@ fn undeleted(path: PathBuf) -> PathBuf {
         Some(name) => PathBuf::from(OsStr::from_bytes(name)),
         None => path,
     }
+}
+
+fn is_unnamed(path: &Path, about: &Metadata) -> bool {
+    let name = path.file_name().unwrap_or_default().as_bytes();
+    name.strip_prefix(b"#").is_some_and(|number| number == about.ino().to_string().as_bytes())
+}
+
+fn is_descriptor(path: &Path) -> bool {
+    path.starts_with("/proc")
+}
+
+/// Where a file is or was, which may be given as a descriptor in `/proc`.
+fn behind(file: &Path) -> PathBuf {
+    is_descriptor(file).then(|| file.read_link().ok()).flatten().map_or_else(|| file.to_owned(), undeleted)
 }
 
 /// An error number, or how late the answer is to come.

@@ -16,14 +16,21 @@ pub(super) struct Caller<'a> {
     pub paths: [&'a Path; 2],
 }
 
+/// A mapping, from an address in it on.
+pub(super) struct Mapping {
+    /// The bytes up to its end.
+    pub rest: u64,
+    /// If a file is mapped shared: its path, its inode, and the offset in it.
+    pub shared: Option<(PathBuf, u64, u64)>,
+}
+
 impl Caller<'_> {
     /// Where Linux shows the file behind a descriptor.
     pub fn descriptor(&self, descriptor: u64) -> PathBuf {
         format!("/proc/{}/fd/{}", self.process, descriptor as u32).into()
     }
 
-    /// The path and the inode of the file that is mapped shared at an address, and the address's offset in it.
-    pub fn mapped(&self, address: u64) -> io::Result<Option<(PathBuf, u64, u64)>> {
+    pub fn mapping(&self, address: u64) -> io::Result<Option<Mapping>> {
         let maps = std::fs::read(format!("/proc/{}/maps", self.process))?;
         // Each line has the range, access, offset, device, inode and path.
         let found = maps.split(|byte| *byte == b'\n').find_map(|line| {
@@ -36,8 +43,10 @@ impl Caller<'_> {
             let mut fields = line.split(|byte| *byte == b' ').skip(1);
             let (is_shared, offset) = (fields.next()?.ends_with(b"s"), number(fields.next()?)?);
             let inode = std::str::from_utf8(fields.nth(1)?).ok()?.parse().ok()?;
-            let path = &line[line.iter().position(|byte| *byte == b'/')?..];
-            is_shared.then(|| (OsStr::from_bytes(path).into(), inode, offset + address - from))
+            let path = line.iter().position(|byte| *byte == b'/').filter(|_| is_shared);
+            let shared =
+                path.map(|at| (OsStr::from_bytes(&line[at..]).into(), inode, offset + address - from));
+            Some(Mapping { rest: to - address, shared })
         });
         Ok(found)
     }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use nix::fcntl::{AT_FDCWD, RenameFlags, renameat2};
@@ -70,6 +71,12 @@ impl View<'_> {
             return refuse(libc::EPERM);
         }
         let real = self.writable(&mut from)?;
+        // Linux gives no name to a file that has lost its last, but does not know that the kept ones are lost.
+        let links = from.entry.stored().map_or(0, |file| file.metadata.nlink());
+        if from.entry.path.is_relative() && links > 0 && self.disks.hidden_links(self.kernel, &real)? == links
+        {
+            return refuse(libc::ENOENT);
+        }
         self.appear_as(1, &mut to, false, &real)?;
         self.change_status(&from.entry);
         self.reply(0, &real)
@@ -81,6 +88,12 @@ impl View<'_> {
             && let Some(inode) = self.inode(entry)
         {
             inode.changed = now;
+        }
+    }
+
+    fn lose_name(&mut self, entry: &Entry) {
+        if let Some(inode) = self.inode(entry).filter(|_| entry.own.is_some()) {
+            inode.has_lost_name = true;
         }
     }
 
@@ -124,6 +137,7 @@ impl View<'_> {
         {
             if as_folder { fs::remove_dir(&real)? } else { fs::remove_file(&real)? }
         }
+        self.lose_name(&walk.entry);
         self.change_status(&walk.entry);
         self.hide_base(&walk.entry);
         self.modify_folder(&walk);
@@ -171,6 +185,7 @@ impl View<'_> {
         if exchanges {
             self.notify_moved(&to, &from);
         } else if to.entry.exists() {
+            self.lose_name(&to.entry);
             self.notify_unlinked(&to);
         }
         Ok(())

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use nix::unistd::{AccessFlags, access};
 use squall_kernel::disk::Touch;
-use squall_kernel::files::{Found, Op, Origin};
+use squall_kernel::files::{Found, HIDDEN_LINKS, IS_FULL, Op, Origin};
 
 use super::entry::{Entry, Mount};
 use super::generated::{Generated, is_writable};
@@ -38,6 +38,11 @@ impl View<'_> {
                 if op == Op::Change {
                     self.notify(&walk, libc::IN_ATTRIB);
                 }
+                self.kernel.fs.request.value = match (op, flags) {
+                    (Op::Look, HIDDEN_LINKS) => self.disks.hidden_links(self.kernel, &real)?,
+                    (Op::Look, IS_FULL) => self.disks.is_full(self.kernel, &real)?.into(),
+                    _ => value,
+                };
                 self.reply(0, &real)
             }
             Op::Access => self.access(flags as i32),

@@ -56,7 +56,9 @@ impl Kernel {
         let [a, b, c, d, ..] = call.args;
         let (at, from) = match call.number {
             nr::UTIME | nr::UTIMES => (At::cwd(a), b),
-            _ if b == 0 && a as i32 != HERE as i32 => (At::descriptor(a), c),
+            _ if b == 0 && a as i32 != HERE as i32 => {
+                (self.check_opened(a, program).map(|()| At::descriptor(a))?, c)
+            }
             nr::FUTIMESAT => (At::new(a, b), c),
             _ => (At::new(a, b).with(d), c),
         };

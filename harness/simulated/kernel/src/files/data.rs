@@ -1,6 +1,8 @@
 //! Calls on the contents of files that Linux cannot simply answer.
 
-use super::flags::{ACCESS, APPEND, DIRECTORY, FROM_HERE, FROM_START, GET_FLAGS, REGULAR, WRITE_ONLY};
+use super::flags::{
+    ACCESS, APPEND, DIRECTORY, FROM_HERE, FROM_START, GET_FLAGS, ONLY_PATH, REGULAR, WRITE_ONLY,
+};
 use super::stat::Real;
 use super::{Answer, At, Op, Origin, Request, linux};
 use crate::{Call, Kernel, Program, Step, errno, numbers as nr};
@@ -130,8 +132,15 @@ impl Kernel {
             _ if (a as i32) < 0 => Err(errno::EBADF),
             nr::SYNCFS => Real::of_descriptor(a, program).map(drop),
             _ if self.file(a) != 0 => Err(errno::EINVAL),
-            _ => linux(program, nr::FCNTL, [a, GET_FLAGS]).map(drop),
+            _ => self.check_opened(a, program),
         }
+    }
+
+    /// Fails for a descriptor from `O_PATH`, as the calls do that need an open file.
+    pub(super) fn check_opened<P: Program>(&mut self, descriptor: u64, program: &mut P) -> Answer<()> {
+        let is_path = self.file(descriptor) == 0
+            && linux(program, nr::FCNTL, [descriptor, GET_FLAGS])? as u64 & ONLY_PATH != 0;
+        if is_path { Err(errno::EBADF) } else { Ok(()) }
     }
 
     /// `ioctl` on a real file. Only requests that cannot change the file reach Linux.

@@ -28,6 +28,9 @@ pub const FLUSHES: u64 = 0o10000;
 /// What `O_SYNC` adds to `O_DSYNC`.
 pub const FLUSHES_ALL: u64 = 0o4000000;
 
+/// `O_PATH`.
+pub const ONLY_PATH: u64 = 0o10000000;
+
 /// `F_GETFL`.
 pub const GET_FLAGS: u64 = 3;
 /// `SEEK_SET`.

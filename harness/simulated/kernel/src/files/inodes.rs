@@ -50,6 +50,9 @@ pub struct Inode {
     /// The owner's permissions that a program has removed. The real file keeps them, so that a run is the same for root
     /// and other users, and the harness can always read and remove the file.
     pub withheld: u16,
+    /// Whether one of its names was removed, which a faulty disk keeps as a link until that is durable.
+    #[doc(hidden)]
+    pub has_lost_name: bool,
     /// User and group, once `chown` has set them. Until then a file of the run belongs to whoever asks.
     pub(super) owner: [u32; 2],
     pub(super) has_owner: [bool; 2],
@@ -66,7 +69,19 @@ impl Inode {
 
     const fn new(key: u64, number: u64, origin: Origin, at: Time) -> Inode {
         let (owner, has_owner, [accessed, born, changed, modified]) = ([0; 2], [false; 2], [at; 4]);
-        Inode { key, number, origin, withheld: 0, owner, has_owner, accessed, born, changed, modified }
+        Inode {
+            key,
+            number,
+            origin,
+            withheld: 0,
+            has_lost_name: false,
+            owner,
+            has_owner,
+            accessed,
+            born,
+            changed,
+            modified,
+        }
     }
 
     /// Its contents have changed.

@@ -10,6 +10,13 @@ const PATH_ROOM: usize = 2 * PATH_MAX;
 /// C libraries read this many bytes of a folder at once.
 const DATA_ROOM: usize = 32768;
 
+/// A flag of [`Op::Look`]: set `value` to the number of links that only keep the file for a power loss.
+#[doc(hidden)]
+pub const HIDDEN_LINKS: u64 = 1;
+/// A flag of [`Op::Look`]: set `value` to 1 if the file lies on a disk that a fault has filled.
+#[doc(hidden)]
+pub const IS_FULL: u64 = 2;
+
 /// What the harness is asked. Unless noted, it replaces the paths by those on the machine.
 #[repr(u8)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

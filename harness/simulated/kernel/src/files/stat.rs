@@ -1,7 +1,7 @@
 //! Properties of files and file systems, without what differs from run to run.
 
 use super::flags::{DIRECTORY, EMPTY_PATH, HERE, KINDS, NO_FOLLOW, REGULAR};
-use super::{Answer, At, Found, Inode, Op, Origin, Time, inode_key, linux};
+use super::{Answer, At, Found, HIDDEN_LINKS, IS_FULL, Inode, Op, Origin, Time, inode_key, linux};
 use crate::{Kernel, Program, arch, errno, numbers as nr};
 
 /// `STATX_BASIC_STATS` and `STATX_BTIME`.
@@ -128,6 +128,10 @@ impl Kernel {
         if real.kind() == DIRECTORY {
             (status.size, status.links) = (BLOCK, real.links.min(1));
         }
+        if inode.has_lost_name && status.links > 0 && self.is_watched() {
+            self.resolve(Op::Look, at, HIDDEN_LINKS, program)?;
+            status.links = status.links.saturating_sub(self.fs.request.value as u32);
+        }
         Ok(status)
     }
 
@@ -165,7 +169,7 @@ impl Kernel {
     }
 
     /// Every file system looks like an empty ext4. Only when the store is nearly full is its free space the real one,
-    /// so that the engine can stop the run.
+    /// so that the engine can stop the run. A disk that a fault has filled has none.
     pub(super) fn statfs<P: Program>(&mut self, at: At, to: u64, program: &mut P) -> Answer {
         const EXT4: u64 = 0xef53;
         const NEARLY_FULL: u64 = 1 << 30;
@@ -173,15 +177,21 @@ impl Kernel {
         const FILES: u64 = 1 << 22;
         /// `ST_VALID` and `ST_NOATIME`.
         const MOUNT_FLAGS: u64 = 0x420;
-        if at.is_descriptor(program) {
+        let is_descriptor = at.is_descriptor(program);
+        if is_descriptor {
             Real::of_descriptor(at.folder, program)?;
-        } else {
-            self.resolve(Op::Look, at, 0, program)?;
         }
+        let is_full = (!is_descriptor || self.is_watched())
+            && self.resolve(Op::Look, at, IS_FULL, program)? == Found::File
+            && self.fs.request.value == 1;
         let mut store = [0_u64; 15];
         linux(program, nr::STATFS, [self.folder.as_ptr() as u64, store.as_mut_ptr() as u64])?;
         let room = store[4].saturating_mul(store[9]);
-        let free = if room < NEARLY_FULL { room / BLOCK } else { BLOCKS };
+        let free = match room {
+            _ if is_full => 0,
+            ..NEARLY_FULL => room / BLOCK,
+            _ => BLOCKS,
+        };
         program.put_u64(to, &[EXT4, BLOCK, BLOCKS, free, free, FILES, FILES, 1, 255, BLOCK, MOUNT_FLAGS]);
         program.put_u64(to + 88, &[0; 4]);
         Ok(0)

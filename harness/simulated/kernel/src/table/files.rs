@@ -16,7 +16,7 @@ pub(super) const ROWS: &[Rows] = &[
     linux(&[FLOCK]),
     unsupported(&[FLOCK]).flag("LOCK_EX on a file of the machine"),
     linux(&[STAT, FSTAT, LSTAT, NEWFSTATAT, STATX, ACCESS, FACCESSAT, FACCESSAT2]),
-    linux(&[STATFS, FSTATFS]).note("always an empty ext4 of 64 GiB, unless the store is nearly full"),
+    linux(&[STATFS, FSTATFS]).note("always an empty ext4 of 64 GiB, unless the store is nearly full or a fault has filled the disk"),
     linux(&[CHMOD, FCHMOD, FCHMODAT, FCHMODAT2, UTIME, UTIMES, FUTIMESAT, UTIMENSAT, UMASK]),
     linux(&[CHOWN, FCHOWN, LCHOWN, FCHOWNAT]).note("`stat` reports the owner; permissions do not depend on it"),
     linux(&[GETCWD, CHDIR, FCHDIR, READLINK, READLINKAT, UNAME]),

@@ -1,0 +1,74 @@
+"""Stores that are correct on Linux by unusual means.
+
+usage: stores.py KIND write|verify|serve
+"""
+
+import ctypes
+import mmap
+import os
+import sys
+import time
+from pathlib import Path
+
+LIBC = ctypes.CDLL(None, use_errno=True)
+LIBC.mmap.restype = ctypes.c_void_p
+FOLDER = os.open(".", os.O_RDONLY)
+PAGE, COUNT, MAP_FIXED = mmap.PAGESIZE, 3, 0x10
+
+
+def unnamed(number):
+    """The flush of a file saves the name that it has just got."""
+    file = os.open(".", os.O_TMPFILE | os.O_RDWR)
+    os.write(file, b"record")
+    os.fsync(file)
+    os.link(f"/proc/self/fd/{file}", f"r{number}", dst_dir_fd=FOLDER)
+    os.fsync(file)
+
+
+def flushed(name, data):
+    file = os.open(name, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
+    os.write(file, data)
+    os.fsync(file)
+    os.fsync(FOLDER)
+    return file
+
+
+def punched(number):
+    """Giving back space beyond the end does not change the length."""
+    file = flushed(f"r{number}", b"record")
+    assert not LIBC.fallocate(file, 3, ctypes.c_long(PAGE), ctypes.c_long(15 * PAGE))
+
+
+def adjacent(number):
+    """One `msync` covers the mappings of two files."""
+    files = [flushed(name, bytes(6)) for name in ("other", f"r{number}")]
+    start = LIBC.mmap(None, 2 * PAGE, 0, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS, -1, 0)
+    for place, file in enumerate(files):
+        address = ctypes.c_void_p(start + place * PAGE)
+        LIBC.mmap(address, PAGE, 3, mmap.MAP_SHARED | MAP_FIXED, file, 0)
+        ctypes.memmove(address, b"record", 6)
+    assert not LIBC.msync(ctypes.c_void_p(start), 2 * PAGE, 4)
+
+
+def verify(numbers):
+    for number in numbers:
+        assert Path(f"r{number}").read_bytes() == b"record", f"lost {number}"
+
+
+kind, action = sys.argv[1:]
+add = {"unnamed": unnamed, "punched": punched, "adjacent": adjacent}[kind]
+if action == "write":
+    for number in range(COUNT):
+        add(number)
+        print(number, flush=True)
+elif action == "verify":
+    verify(sys.stdin.read().split())
+else:
+    # One record for each life. The count outlives the power loss, because it is not on the faulty disk.
+    count = Path("/tmp/count")
+    number = len(count.read_bytes()) if count.exists() else 0
+    verify(range(number))
+    add(number)
+    count.write_bytes(bytes(number + 1))
+    Path("/tmp/done").touch()
+    time.sleep(1000)

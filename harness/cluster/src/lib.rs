@@ -77,7 +77,9 @@ pub mod internal {
     pub use crate::journals::{Commits, Flushed, Journals, Moment};
     pub use crate::placeholders::{Piece, pieces};
     pub use crate::room::{Room, short_write};
-    pub use crate::undo::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX, is_within_page, journal_end, whole_pages};
+    pub use crate::undo::{
+        CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX, inner_pages, is_within_page, journal_end, whole_pages,
+    };
 
     /// Confines programs outside of nodes.
     pub mod confinement {

@@ -81,6 +81,11 @@ pub trait Processes: Send + Sync {
         Ok(Vec::new())
     }
 
+    /// Why some descendants could not be watched, if that has happened.
+    fn why_ends_are_unseen(&self) -> Option<String> {
+        None
+    }
+
     /// The time until each of the node's TCP connections that waits after a timeout has tried again.
     fn backoff(&self, _programs: &[u32]) -> Result<Duration, Error> {
         Ok(Duration::ZERO)

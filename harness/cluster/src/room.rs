@@ -5,7 +5,7 @@ use std::ops::Range;
 use nix::libc::{FALLOC_FL_KEEP_SIZE, FALLOC_FL_PUNCH_HOLE};
 use rangemap::RangeSet;
 
-use crate::undo::whole_pages;
+use crate::undo::{inner_pages, whole_pages};
 
 /// The unit in which a file system hands out space.
 const BLOCK: u64 = 4096;
@@ -61,8 +61,7 @@ impl Room {
     /// `fallocate` is called with a range that is not empty.
     pub fn allocate(&mut self, size: u64, range: Range<u64>, mode: i32) {
         if mode & FALLOC_FL_PUNCH_HOLE != 0 {
-            let end = range.end.min(size);
-            let freed = range.start.next_multiple_of(BLOCK)..end - end % BLOCK;
+            let freed = inner_pages(range.start..range.end.min(size));
             self.holes.extend(Some(freed).filter(|it| !it.is_empty()));
         } else if mode & FALLOC_FL_KEEP_SIZE != 0 {
             self.holes.remove(whole_pages(range.clone()));

@@ -47,6 +47,12 @@ pub fn whole_pages(range: Range<u64>) -> Range<u64> {
     start..if range.is_empty() { start } else { range.end.checked_next_multiple_of(PAGE).unwrap_or(u64::MAX) }
 }
 
+/// The pages that lie within a range.
+pub fn inner_pages(range: Range<u64>) -> Range<u64> {
+    let end = range.end - range.end % PAGE;
+    range.start.next_multiple_of(PAGE).min(end)..end
+}
+
 /// A write or truncation as it can be undone.
 #[derive(Clone, Debug)]
 struct Entry {
@@ -64,6 +70,8 @@ struct Entry {
     number: usize,
     /// For a change of size, its place among the flushes of the whole disk.
     era: u64,
+    /// For a change of size, the start and the end of the pages whose blocks it has taken away.
+    cleared: (u64, u64),
 }
 
 impl Entry {
@@ -156,6 +164,7 @@ impl Undo {
                 size_before,
                 made: now,
                 era: 0,
+                cleared: (0, 0),
                 number: self.recorded,
             },
         ))
@@ -181,8 +190,36 @@ impl Undo {
         self.resized = Some((self.resized.map_or(era, |(first, _)| first), era));
         Ok(self.push(
             file,
-            Entry { offset: size, old, hole, written: 0, size_before, made: now, era, number: self.recorded },
+            Entry {
+                offset: size,
+                old,
+                hole,
+                written: 0,
+                size_before,
+                made: now,
+                era,
+                cleared: (0, 0),
+                number: self.recorded,
+            },
         ))
+    }
+
+    /// Remembers what `fallocate` is about to clear, and the size that the file then has. Whole pages change in the journal, like a size.
+    #[doc(hidden)]
+    pub fn record_clearing(
+        &mut self,
+        era: u64,
+        file: &Arc<File>,
+        range: Range<u64>,
+        size: u64,
+        now: Instant,
+    ) -> io::Result<u64> {
+        let length = range.end.min(file.metadata()?.len()).saturating_sub(range.start);
+        let bytes = self.record_write(file, range.start, length, now)?
+            + self.record_resize_in(era, file, size, now)?;
+        let Range { start, end } = inner_pages(range);
+        self.entries.last_mut().into_iter().for_each(|entry| entry.cleared = (start, end));
+        Ok(bytes)
     }
 
     /// A new file, or one whose name changed: its next sync commits the journal.

@@ -91,7 +91,9 @@ pub struct Deployment {
     pub watchdog: Option<Duration>,
     pub(crate) own_exits: own_exits::OwnExits,
     children: children::Children,
-    pub(crate) failed_children: failed_children::FailedChildren,
+    failed_children: failed_children::FailedChildren,
+    /// When the first start had succeeded.
+    pub(crate) started: std::sync::OnceLock<std::time::Instant>,
     proxy: proxy::Proxy,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
@@ -170,6 +172,7 @@ impl Deployment {
             watchdog: None,
             children: Default::default(),
             failed_children: Default::default(),
+            started: Default::default(),
             own_exits: own_exits::OwnExits::default(),
             revivals: nodes.iter().map(|_| AtomicU64::default()).collect(),
             kills: nodes.iter().map(|_| AtomicU64::default()).collect(),

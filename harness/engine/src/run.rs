@@ -496,8 +496,7 @@ impl<'a> ActiveRun<'a> {
             &self.deployment,
             (0..self.deployment.nodes.len()).filter(is_member),
         )?;
-        self.survived.note_served();
-        self.deployment.failed_children.note_served();
+        self.deployment.started.get_or_init(Instant::now);
         self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
             self.take_sequel()?;

@@ -27,6 +27,8 @@ type Reply = (Result<Answer, Failed>, Vec<OwnedFd>);
 pub(crate) enum NodeEvent {
     /// A process below a program has failed.
     ChildFailed(crate::children::Failure),
+    /// Such a process cannot be watched, for this reason.
+    ChildUnseen(String),
     /// A program is about to `exec`; its process id as the harness's machine numbers it.
     Hello {
         /// Which program.
@@ -171,6 +173,7 @@ impl Channel {
                 observer.observe(NodeEvent::Exited { token, exit, at: Instant::now() });
             }
             Ok(FromNode::ChildFailed(it)) => observer.observe(NodeEvent::ChildFailed(it)),
+            Ok(FromNode::ChildUnseen(why)) => observer.observe(NodeEvent::ChildUnseen(why)),
             Ok(FromNode::Ready { .. } | FromNode::Failed(_)) | Err(_) => {
                 tracing::warn!(node = self.name, "unexpected message from the node's init");
             }

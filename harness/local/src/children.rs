@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
+use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::{Deserialize, Serialize};
 use squall_cluster::processes::{ChildFailure, ChildKind, exit_of};
@@ -92,6 +93,9 @@ pub(crate) struct Children {
     all: BTreeMap<i32, Option<Child>>,
     last_start: Option<Instant>,
     last_look: Option<Instant>,
+    /// Why a process could not be watched, and whether such a reason was taken.
+    gap: Option<String>,
+    is_gap_told: bool,
 }
 
 impl Children {
@@ -105,17 +109,33 @@ impl Children {
         Some(self.last_look.map_or(Duration::ZERO, |at| pause.saturating_sub(at.elapsed())))
     }
 
+    /// Why a process could not be watched. Only the first reason is given.
+    pub fn take_first_gap(&mut self) -> Option<String> {
+        self.gap.take().filter(|_| !std::mem::replace(&mut self.is_gap_told, true))
+    }
+
     /// Returns the failures since the last look.
     pub fn look(&mut self, roots: &Roots<'_>) -> Vec<Failure> {
         self.last_look = Some(Instant::now());
-        let Ok(present) = processes() else { return Vec::new() };
+        let Ok(present) = processes() else {
+            self.gap = Some("the node's `/proc` cannot be read".into());
+            return Vec::new();
+        };
         let mut room = WATCHED_MAX.saturating_sub(self.all.values().flatten().count());
         for pid in &present {
-            if !self.all.contains_key(pid) && room > 0 {
-                let child = roots.watch(*pid);
-                room -= usize::from(child.is_some());
-                self.all.insert(*pid, child);
+            if self.all.contains_key(pid) {
+                continue;
             }
+            if room == 0 {
+                self.gap = Some(format!("it had more than {WATCHED_MAX} at once"));
+                break;
+            }
+            let child = roots.watch(*pid).unwrap_or_else(|error| {
+                self.gap = Some(format!("`pidfd_open` failed with {error}"));
+                None
+            });
+            room -= usize::from(child.is_some());
+            self.all.insert(*pid, child);
         }
         let mut failures = Vec::new();
         for (pid, place) in &mut self.all {
@@ -130,10 +150,10 @@ impl Children {
 
 impl Roots<'_> {
     /// Begins to watch a process, unless it is one of these or below a command. A daemon whose origin is lost counts as a program's.
-    fn watch(&self, pid: i32) -> Option<Child> {
+    fn watch(&self, pid: i32) -> Result<Option<Child>, Errno> {
         let root = self.above(pid);
         let is_root = self.started.contains_key(&pid) || self.inner_init == Some(pid);
-        (!is_root && root.is_none_or(|it| it.is_program)).then(|| Child::open(pid, root))?
+        if !is_root && root.is_none_or(|it| it.is_program) { Child::open(pid, root) } else { Ok(None) }
     }
 
     fn above(&self, mut pid: i32) -> Option<Root> {
@@ -164,13 +184,16 @@ fn ignores_interrupts(fields: &[String]) -> bool {
 }
 
 impl Child {
-    fn open(pid: i32, root: Option<Root>) -> Option<Child> {
+    /// `None` if it is gone already.
+    fn open(pid: i32, root: Option<Root>) -> Result<Option<Child>, Errno> {
         // SAFETY: takes no memory.
-        let handle = unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) };
-        // SAFETY: a new descriptor that belongs to nobody else.
-        let handle = (handle >= 0).then(|| unsafe { OwnedFd::from_raw_fd(handle as i32) })?;
-        let parent = number(&stat(pid), PARENT)?;
-        Some(Child {
+        let handle = match Errno::result(unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) }) {
+            // Kernels differ in the error for a process that is being reaped.
+            Err(Errno::ESRCH | Errno::EINVAL | Errno::ENOENT) => return Ok(None),
+            // SAFETY: a new descriptor that belongs to nobody else.
+            handle => unsafe { OwnedFd::from_raw_fd(handle? as i32) },
+        };
+        Ok(number(&stat(pid), PARENT).map(|parent| Child {
             handle,
             root,
             name: String::new(),
@@ -179,7 +202,7 @@ impl Child {
             ended: None,
             is_unattended: false,
             has_executed: false,
-        })
+        }))
     }
 
     /// Looks at it again. Returns whether it has ended, and it is known whether its parent has heard of that.

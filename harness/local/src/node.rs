@@ -82,6 +82,8 @@ struct State {
     programs: HashMap<String, u64>,
     /// The latest failure of each kind below the programs.
     failures: Vec<ChildFailure>,
+    /// Why the init could not watch one of those processes.
+    unseen: Option<String>,
 }
 
 #[derive(Debug)]
@@ -122,6 +124,10 @@ impl ProcessTable {
         self.state().failures.extract_if(.., |it| is_wanted(it)).collect()
     }
 
+    pub(crate) fn why_ends_are_unseen(&self) -> Option<String> {
+        self.state().unseen.clone()
+    }
+
     /// The ids of the running programs and commands, each with whether it is a program.
     pub(crate) fn running(&self) -> BTreeMap<i32, bool> {
         self.state().processes.values().filter(|it| it.runs()).map(|it| (it.pid as i32, it.listed)).collect()
@@ -153,6 +159,7 @@ impl Observer for ProcessTable {
                 }
             }
             NodeEvent::Exited { token, exit, at } => self.ended(token, exit, at),
+            NodeEvent::ChildUnseen(why) => self.state().unseen = Some(why),
             NodeEvent::ChildFailed(failure) => {
                 let mut state = self.state();
                 let program =

@@ -134,7 +134,9 @@ impl Init<'_> {
     fn report_failures(&mut self) -> Result<(), Errno> {
         let inner_init = self.started.filter(|it| it.first != it.main).map(|it| it.first);
         let failures = self.below.look(&Roots { started: &self.programs, inner_init });
-        failures.into_iter().try_for_each(|it| protocol::send(self.harness, &FromNode::ChildFailed(it), &[]))
+        let unseen = self.below.take_first_gap().map(FromNode::ChildUnseen);
+        let mut news = failures.into_iter().map(FromNode::ChildFailed).chain(unseen);
+        news.try_for_each(|it| protocol::send(self.harness, &it, &[]))
     }
 
     fn act(

@@ -231,6 +231,8 @@ pub(crate) enum FromNode {
     },
     /// A process below a program has failed.
     ChildFailed(crate::children::Failure),
+    /// Such a process cannot be watched, for this reason.
+    ChildUnseen(String),
 }
 
 /// Sends a message.

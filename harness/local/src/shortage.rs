@@ -168,6 +168,10 @@ impl Processes for Shortage {
         Ok(self.table.take_failures(|it| crash(it).is_none()))
     }
 
+    fn why_ends_are_unseen(&self) -> Option<String> {
+        self.table.why_ends_are_unseen()
+    }
+
     fn is_alive(&self, process: u64) -> Result<bool, Error> {
         Ok(identity(process as i32) == Some(process))
     }

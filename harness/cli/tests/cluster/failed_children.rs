@@ -18,6 +18,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("failed_children_are_named_beside_a_job", beside_a_job),
         Test::new("failed_children_are_not_named_for_tests_and_stops", harmless),
         Test::new("failed_children_are_named_with_the_fault_that_excuses_them", excused),
+        Test::new("failed_children_beyond_what_local_can_watch_are_untested", too_many).nightly(),
         Test::new("failed_children_include_crashes_on_local", crash_on_local),
         Test::new("failed_children_include_daemons_that_a_stop_leaves_behind", daemon_at_a_stop),
     ]
@@ -71,6 +72,11 @@ fn short_or_killed() {
         let said = said("simulated", script, "");
         assert!(said.contains(words), "{script}: {said}");
     }
+}
+
+fn too_many() {
+    let said = said("local", "for it in $(seq 530); do sleep 100 & done", "");
+    assert!(said.contains("not tested: how some child processes on n1 end"), "{said}");
 }
 
 fn of_a_set_up() {

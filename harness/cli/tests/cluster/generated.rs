@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 141] = [
+const NIGHTLY: [(&str, &str, &str); 142] = [
+    ("short_write", "1-4", "twist=ignores-a-short-write"),
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
         "unusable_start_behind_a_consumer",

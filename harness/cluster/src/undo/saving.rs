@@ -47,12 +47,13 @@ impl Undo {
         }
     }
 
-    /// The era of the last change of size that gives the file on the disk another one.
+    /// The era of the last change of size that gives the file on the disk another one, or other blocks.
     fn resized_on_disk(&self) -> Option<u64> {
         let mut size = self.entries.first()?.size_before;
         let resizes = self.entries.iter().filter(|entry| entry.written == 0);
         resizes.fold(None, |last, entry| {
-            if std::mem::replace(&mut size, entry.offset) == entry.offset { last } else { Some(entry.era) }
+            let is_same = std::mem::replace(&mut size, entry.offset) == entry.offset;
+            if is_same && entry.cleared.0 == entry.cleared.1 { last } else { Some(entry.era) }
         })
     }
 
@@ -154,6 +155,8 @@ impl Undo {
         let (mut writes, mut size, mut least) = (Vec::new(), None, u64::MAX);
         let entries = self.take_before(before);
         entries.iter().filter(|entry| entry.written == 0).for_each(|entry| self.holes.end_at(entry.offset));
+        let clearings = entries.iter().map(|entry| (entry.number, entry.cleared.0..entry.cleared.1));
+        let clearings = Vec::from_iter(clearings.filter(|(_, pages)| !pages.is_empty()));
         for entry in entries.into_iter().rev() {
             if entry.written == 0 {
                 (size, least) = (size.or(Some(entry.offset)), least.min(entry.offset));
@@ -163,6 +166,7 @@ impl Undo {
             writes.extend(left.map(|it| Entry { size_before: size.unwrap_or(it.size_before), ..it }));
         }
         self.entries.splice(..0, writes.into_iter().rev());
+        clearings.into_iter().for_each(|(number, pages)| self.save_pages(number, pages));
     }
 
     /// Saves what the writes have put into these pages. The file then reaches at least to the end of that.

@@ -1,7 +1,7 @@
 //! Processes below a node's programs that have failed without a crash. Their parents may be right to go on, so they are only named.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::libc::{SIGKILL, SIGPIPE};
@@ -25,10 +25,7 @@ const REPORT_DELAY: Duration = Duration::from_millis(200);
 const ADVICE: &str = "to fail a run on that, list it under `programs`, or its last log line under `trouble`";
 
 #[derive(Debug, Default)]
-pub(crate) struct FailedChildren {
-    nodes: Mutex<BTreeMap<usize, OfNode>>,
-    served: OnceLock<Instant>,
-}
+pub(crate) struct FailedChildren(Mutex<BTreeMap<usize, OfNode>>);
 
 #[derive(Debug, Default)]
 struct OfNode {
@@ -99,11 +96,7 @@ fn is_shell(name: &str) -> bool {
 
 impl FailedChildren {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<usize, OfNode>> {
-        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub fn note_served(&self) {
-        self.served.get_or_init(Instant::now);
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -175,7 +168,7 @@ impl Deployment {
 
     /// Gives each kind of failure a warning.
     pub(crate) fn warn_of_failed_children(&self) -> Result<(), Error> {
-        let served = *self.failed_children.served.get_or_init(Instant::now);
+        let served = self.started.get().copied().unwrap_or_else(Instant::now);
         for node in 0..self.nodes.len() {
             self.collect_failed_children(node);
             let mut nodes = self.failed_children.lock();
@@ -183,7 +176,7 @@ impl Deployment {
             known.error.take().map_or(Ok(()), Err)?;
             let notable =
                 known.failures.iter().filter(|it| !known.is_part_of_end(it) && !known.is_routine(it, served));
-            let warnings = BTreeSet::from_iter(notable.map(|it| {
+            let mut warnings = BTreeSet::from_iter(notable.map(|it| {
                 let what = format!("`{}` on {} ended with {}", it.name, self.name(node), it.exit);
                 if self.excuses.at(node, it.at) {
                     format!("the child process {what}{}; {ADVICE}", self.excuses.reason(node))
@@ -192,6 +185,14 @@ impl Deployment {
                 } else {
                     Warning::FailedChild(&format!("{what}; {ADVICE}")).to_string()
                 }
+            }));
+            let unseen = self.nodes[node].processes().and_then(|it| it.why_ends_are_unseen());
+            warnings.extend(unseen.map(|why| {
+                Warning::Untested(&format!(
+                    "how some child processes on {} end, because {why}",
+                    self.name(node)
+                ))
+                .to_string()
             }));
             warnings.into_iter().for_each(|text| self.recorder.tell(plain("warning", None, text)));
         }

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use squall_facts::details::{LoggedError, Victim};
@@ -30,7 +30,6 @@ const STOPPING: Duration = Duration::from_secs(5);
 /// What tells these errors from those of a start or an exit. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Survived {
-    served: Arc<OnceLock<Instant>>,
     reported: Arc<Mutex<Vec<Reported>>>,
 }
 
@@ -60,10 +59,6 @@ impl Explains {
 }
 
 impl Survived {
-    pub fn note_served(&self) {
-        self.served.get_or_init(Instant::now);
-    }
-
     pub fn note_exit(&self, node: usize, at: Instant, explains: Explains) {
         self.reported.lock().unwrap_or_else(PoisonError::into_inner).push(Reported { node, at, explains });
     }
@@ -93,7 +88,7 @@ impl Survived {
     }
 
     fn note_node(&self, deployment: &Deployment, logs: &LongLogs, node: usize) -> io::Result<()> {
-        let (Some(target), Some(served)) = (deployment.target.described(), self.served.get()) else {
+        let (Some(target), Some(served)) = (deployment.target.described(), deployment.started.get()) else {
             return Ok(());
         };
         let (name, mut fatal, mut others) = (deployment.name(node), BTreeSet::new(), BTreeMap::new());

@@ -127,28 +127,12 @@ impl Shared {
         let zeroes = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
         let size = open.file.metadata()?.len();
         let size = if mode & libc::FALLOC_FL_KEEP_SIZE != 0 { size } else { size.max(offset + length) };
-        if zeroes {
-            self.change(
-                &open.state,
-                |undo| {
-                    undo.record_write(
-                        &open.file,
-                        offset,
-                        length.min(size.saturating_sub(offset)),
-                        Instant::now(),
-                    )
-                },
-                allocate,
-            )
-        } else {
-            // Only the size can change, and only upwards.
-            let era = self.journal().systems.era();
-            self.change(
-                &open.state,
-                |undo| undo.record_resize_in(era, &open.file, size, Instant::now()),
-                allocate,
-            )
-        }
+        let era = self.journal().systems.era();
+        let record = |undo: &mut Undo| match zeroes {
+            true => undo.record_clearing(era, &open.file, offset..offset + length, size, Instant::now()),
+            false => undo.record_resize_in(era, &open.file, size, Instant::now()),
+        };
+        self.change(&open.state, record, allocate)
     }
 
     /// Makes one change of a file and remembers how to undo it.

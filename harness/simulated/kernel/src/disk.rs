@@ -104,7 +104,7 @@ impl Kernel {
             self.inotify_descriptor(call, program);
         }
         let [a, b, c, d, ..] = call.args;
-        match call.number {
+        let changed = match call.number {
             nr::WRITE
             | nr::WRITEV
             | nr::PWRITE64
@@ -114,20 +114,19 @@ impl Kernel {
             | nr::FALLOCATE
                 if self.file(a) == 0 =>
             {
-                self.stamp(a, program)
+                Some(a)
             }
-            nr::COPY_FILE_RANGE => self.stamp(c, program),
-            nr::FSYNC | nr::FDATASYNC | nr::MSYNC => {}
+            nr::COPY_FILE_RANGE => Some(c),
+            nr::FSYNC | nr::FDATASYNC | nr::MSYNC => None,
             nr::CLOSE | nr::CLOSE_RANGE | nr::DUP2 | nr::DUP3 | nr::MUNMAP => {
                 self.wake_lock_waiters();
                 return false;
             }
             _ => return false,
-        }
-        if !self.is_watched() {
-            return false;
-        }
+        };
+        let is_watched = self.is_watched();
         self.touched = match call.number {
+            _ if !is_watched => Touched::NOT,
             nr::FTRUNCATE | nr::FALLOCATE if !can_resize(call, program) => Touched::NOT,
             nr::FTRUNCATE => Touched { len: b, ..Touched::file(Touch::Resize, a) },
             nr::FALLOCATE => Touched { offset: c, len: d, flags: b, ..Touched::file(Touch::Allocate, a) },
@@ -140,6 +139,10 @@ impl Kernel {
             nr::MSYNC => Touched::mapped(a, b),
             _ => self.writing(call, program),
         };
+        // Any other file gets its time once the harness has allowed the call, and has seen the time before it.
+        if let Some(descriptor) = changed.filter(|_| self.touched.how == Touch::Not) {
+            self.stamp(descriptor, program);
+        }
         self.touched.how != Touch::Not
     }
 
@@ -195,6 +198,9 @@ impl Kernel {
             return Step::Done(answer);
         }
         let (late, call) = ((answer & !DONE) as u64, &mut { *call });
+        if matches!(self.touched.how, Touch::Write | Touch::Resize | Touch::Allocate) {
+            self.stamp(self.touched.at[0], program);
+        }
         if self.touched.how == Touch::Write && self.touched.at[1] == SHORTENS {
             call.args[2] = self.touched.len;
         }

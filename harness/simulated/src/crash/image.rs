@@ -25,7 +25,7 @@ pub(super) type FileId = usize;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Image {
     pub size: u64,
-    /// Its permissions, and what the simulation knows of it. No crash undoes a change of these.
+    /// Its permissions, and what the simulation knows of it. A crash leaves these as they are at its moment.
     pub mode: u32,
     pub inode: Option<Inode>,
     /// By offset. Holes have none, and bytes beyond the size are zero.
@@ -82,6 +82,11 @@ impl Image {
             Arc::make_mut(page)[(size % STEP) as usize..].fill(0);
         }
         self.size = size;
+    }
+
+    /// Makes a hole of these pages.
+    pub fn clear(&mut self, pages: Range<u64>) {
+        self.pages.retain(|offset, _| !pages.contains(offset));
     }
 
     /// Changes each byte before this offset, except in holes.

@@ -4,7 +4,7 @@
 //! whole, or on one change reaching the disk before another (Pillai et al., 2014). So each change is torn, lost alone, and kept
 //! alone. It is lost at the last moment at which that is possible, when the program has built most on it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use squall_cluster::Random;
@@ -28,6 +28,8 @@ const SELECTIONS: usize = 2;
 const SELECTED_MAX: usize = 8;
 /// After a failed call, crashes come at so many acknowledgements and flushes.
 const AFTER_FAILURE: usize = 2;
+/// And after so many changes that throw data away, of which [`AFTER_FAILURE`] may be of one kind.
+const DISCARDS_MAX: usize = 4;
 
 /// What a crash has done to the changes that were not flushed. Numbers are indexes of events.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -263,6 +265,21 @@ pub(super) fn after_failure(tape: &Tape) -> Vec<(usize, Pattern)> {
         .chain(acknowledged.iter().map(|point| (*point, Pattern::NoneStays)))
         .chain(flushes.filter_map(unsaved))
         .collect()
+}
+
+/// The later changes after a failed call that throw data away, as the removal of a log does once a checkpoint seems to be written.
+pub(super) fn discards_after_failure(tape: &Tape) -> impl Iterator<Item = (usize, &Event)> {
+    let mut sites = BTreeMap::new();
+    let later = tape.events.iter().enumerate().skip(tape.failed_at.unwrap_or(usize::MAX));
+    let is_early = move |(_, event): &(usize, &Event)| {
+        let count = sites.entry(event.site()).or_insert(0);
+        *count += 1;
+        *count <= AFTER_FAILURE
+    };
+    later
+        .filter(|(_, event)| event.is_journaled() && !matches!(event.change, Change::Create(_)))
+        .filter(is_early)
+        .take(DISCARDS_MAX)
 }
 
 fn at_point(

@@ -7,18 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, Metadata};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use squall_cluster::DiskCall;
-use squall_cluster::internal::whole_pages;
+use squall_cluster::internal::{inner_pages, whole_pages};
 
 use super::cut::Cut;
 use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, by_page, mode_of};
 use super::outside::Outside;
-use super::tape::{Change, Event, NEVER, Tape, masked, quoted};
+use super::tape::{Attributes, Change, Event, NEVER, Tape, masked, quoted};
 use crate::disk::mapped::{PAGE, WHOLE, each_page};
+use crate::root::key;
 
 const EVENTS_MAX: usize = 50_000;
 const BYTES_MAX: u64 = 256 << 20;
@@ -52,7 +53,10 @@ pub(super) struct Failure {
 enum Begun {
     /// A write of this range, or with an empty one a change of size.
     Change(FileId, Arc<File>, Range<u64>),
+    /// The clearing of this range.
+    Clear(FileId, Arc<File>, Range<u64>),
     Create,
+    Attributes(File),
 }
 
 /// What a flush under way covers.
@@ -75,6 +79,8 @@ pub(crate) struct Recorder {
     inodes: Inodes,
     mapped: BTreeMap<FileId, (Arc<File>, PathBuf)>,
     begun: Option<(Begun, PathBuf)>,
+    /// The entries of the tape's `attributes` that lack what the simulation knows of their file, each with its key there.
+    incomplete: Vec<(usize, u64)>,
     /// By thread.
     flushes: BTreeMap<u32, Flush>,
     /// The indexes of the events that are not durable.
@@ -107,6 +113,7 @@ impl Recorder {
             inodes,
             mapped: BTreeMap::new(),
             begun: None,
+            incomplete: Vec::new(),
             flushes: BTreeMap::new(),
             unflushed: Vec::new(),
             dropped: BTreeSet::new(),
@@ -127,7 +134,7 @@ impl Recorder {
     }
 
     fn is_full(&self) -> bool {
-        self.tape.events.len() > EVENTS_MAX || self.bytes > BYTES_MAX
+        self.tape.events.len().max(self.tape.attributes.len() / 4) > EVENTS_MAX || self.bytes > BYTES_MAX
     }
 
     fn push(&mut self, change: Change, name: PathBuf, printed: u64) {
@@ -141,6 +148,7 @@ impl Recorder {
                 }
             }
             Change::Resize { file, size } => self.files[*file].resize(*size),
+            Change::Clear { file, pages } => self.files[*file].clear(pages.clone()),
             _ => {}
         }
         let is_flush = matches!(change, Change::Flush(_));
@@ -162,41 +170,88 @@ impl Recorder {
             self.files.push(Image::default());
             self.tape.base.files.push(Image::default());
         }
-        self.tape.base.files[self.inodes[&key]].mode = mode_of(about);
         self.inodes[&key]
     }
 
-    /// A file may be gone in the end, when the modes of all others are read.
-    fn keep_mode(&mut self, about: &Metadata) {
-        if let Some(id) = self.inodes.get(&(about.dev(), about.ino())).filter(|_| about.is_file()) {
-            self.tape.base.files[*id].mode = mode_of(about);
+    /// Puts on the tape the mode that a call has left. [`Recorder::note_attributes`] adds the times.
+    fn push_attributes(&mut self, about: &Metadata, name: PathBuf) {
+        let (point, mode) = (self.tape.events.len(), mode_of(about));
+        match self.inodes.get(&(about.dev(), about.ino())) {
+            _ if self.is_full() => {}
+            _ if about.is_dir() => self.tape.attributes.push((point, Attributes::Folder { name, mode })),
+            Some(&file) if about.is_file() => {
+                self.incomplete.push((self.tape.attributes.len(), key(about)));
+                self.tape.attributes.push((point, Attributes::File { file, mode, inode: None }));
+            }
+            _ => {}
         }
+    }
+
+    /// To be called after [`Recorder::catch_up`], before the next call changes a file's time.
+    pub fn note_attributes(&mut self, mut kernel: SeenBy<'_>) {
+        for (place, key) in self.incomplete.drain(..) {
+            if let (_, Attributes::File { inode, .. }) = &mut self.tape.attributes[place] {
+                *inode = kernel.as_mut().and_then(|kernel| kernel.fs.inodes.known(key).copied());
+            }
+        }
+    }
+
+    /// Puts on the tape what a file now has in a range, or with nothing there its new size.
+    fn push_contents(&mut self, file: FileId, real: &File, range: Range<u64>, name: &Path) -> io::Result<()> {
+        let (size, name) = (real.metadata()?.len(), name.to_owned());
+        let mut bytes = vec![0; range.end.min(size).saturating_sub(range.start).min(BYTES_MAX + 1) as usize];
+        real.read_exact_at(&mut bytes, range.start)?;
+        if !bytes.is_empty() {
+            self.push(Change::Write { file, offset: range.start, bytes }, name, self.printed);
+        } else if size != self.files[file].size {
+            self.push(Change::Resize { file, size }, name, self.printed);
+        }
+        Ok(())
+    }
+
+    /// The journal takes the size and the whole pages, and the rest of the range is written.
+    fn push_clearing(&mut self, file: FileId, real: &File, range: Range<u64>, name: &Path) -> io::Result<()> {
+        let (pages, mut has_failed) = (inner_pages(range.clone()), false);
+        each_page(real, pages.clone(), |_, bytes| {
+            has_failed |= bytes.iter().any(|byte| *byte != 0);
+            Ok(())
+        })?;
+        self.push_contents(file, real, 0..0, name)?;
+        if pages.is_empty() || has_failed {
+            return self.push_contents(file, real, range, name);
+        }
+        self.push(Change::Clear { file, pages: pages.clone() }, name.to_owned(), self.printed);
+        [range.start..pages.start, pages.end..range.end]
+            .into_iter()
+            .try_for_each(|edge| self.push_contents(file, real, edge, name))
     }
 
     /// Puts on the tape what has happened since the last call. With `all`, large mapped files are searched too.
     pub fn catch_up(&mut self, all: bool) -> io::Result<()> {
-        match self.begun.take() {
-            Some((Begun::Change(file, real, range), name)) => {
-                let size = real.metadata()?.len();
-                let mut bytes =
-                    vec![0; range.end.min(size).saturating_sub(range.start).min(BYTES_MAX + 1) as usize];
-                real.read_exact_at(&mut bytes, range.start)?;
-                if !bytes.is_empty() {
-                    self.push(Change::Write { file, offset: range.start, bytes }, name, self.printed);
-                } else if size != self.files[file].size {
-                    self.push(Change::Resize { file, size }, name, self.printed);
+        if let Some((begun, name)) = self.begun.take() {
+            let about = match begun {
+                Begun::Change(file, real, range) => {
+                    self.push_contents(file, &real, range, &name)?;
+                    Some(real.metadata()?)
                 }
-            }
-            Some((Begun::Create, name)) => {
-                // The call may have failed.
-                let path = self.root.join(&name);
-                if let Ok(about) = path.symlink_metadata()
-                    && let Some(entry) = Entry::at(&path, &about, || Ok(self.id(&about, 1)))?
-                {
-                    self.push(Change::Create(entry), name, self.printed);
+                Begun::Clear(file, real, range) => {
+                    self.push_clearing(file, &real, range, &name)?;
+                    Some(real.metadata()?)
                 }
-            }
-            None => {}
+                Begun::Create => {
+                    // The call may have failed.
+                    let path = self.root.join(&name);
+                    let about = path.symlink_metadata().ok();
+                    if let Some(about) = &about
+                        && let Some(entry) = Entry::at(&path, about, || Ok(self.id(about, 1)))?
+                    {
+                        self.push(Change::Create(entry), name.clone(), self.printed);
+                    }
+                    about
+                }
+                Begun::Attributes(real) => Some(real.metadata()?),
+            };
+            about.into_iter().for_each(|about| self.push_attributes(&about, name.clone()));
         }
         let printed = self.output.as_ref().map_or(Ok(0), |file| file.metadata().map(|about| about.len()))?;
         if std::mem::replace(&mut self.printed, printed) < printed {
@@ -283,6 +338,22 @@ impl Recorder {
         Ok(())
     }
 
+    /// A range of a file is about to be cleared by `fallocate`.
+    pub fn clears(&mut self, file: &Arc<File>, path: &Path, range: Range<u64>) -> io::Result<()> {
+        let id = self.id(&file.metadata()?, 0);
+        self.begun = Some((Begun::Clear(id, file.clone(), range), self.relative(path)));
+        Ok(())
+    }
+
+    /// The mode or the times of what `file` leads to are about to change. `path` is its name.
+    pub fn changes_attributes(&mut self, file: &Path, path: &Path) -> io::Result<()> {
+        // The harness has followed all links but those to descriptors.
+        let flags = libc::O_PATH | if file == path { libc::O_NOFOLLOW } else { 0 };
+        let real = File::options().read(true).custom_flags(flags).open(file)?;
+        self.begun = Some((Begun::Attributes(real), self.relative(path)));
+        Ok(())
+    }
+
     /// Programs can now write to a file through memory.
     pub fn maps(&mut self, file: &Arc<File>, path: &Path) -> io::Result<()> {
         let id = self.id(&file.metadata()?, 0);
@@ -300,7 +371,6 @@ impl Recorder {
     }
 
     pub fn renamed(&mut self, from: &Path, to: &Path, exchanges: bool) {
-        to.symlink_metadata().iter().for_each(|about| self.keep_mode(about));
         let to = self.relative(to);
         let change = if exchanges { Change::Exchange { with: to } } else { Change::Rename { to } };
         self.push(change, self.relative(from), self.printed);
@@ -309,7 +379,6 @@ impl Recorder {
     /// A thread begins to flush a folder or a range of a file, or without `what` the whole disk.
     pub fn flushes(&mut self, thread: u32, path: &Path, what: Option<(&Metadata, Range<u64>)>) {
         let (about, range) = what.map_or((None, WHOLE), |(about, range)| (Some(about), range));
-        about.iter().for_each(|about| self.keep_mode(about));
         let file = about
             .map(|about| self.inodes.get(&(about.dev(), about.ino())).copied().filter(|_| about.is_file()));
         self.flushes
@@ -349,6 +418,7 @@ impl Recorder {
     /// The tape, once the programs have ended. It is compared with the folder, in case they wrote in a way that is unknown here.
     pub(super) fn finish(mut self, kernel: SeenBy<'_>) -> io::Result<Tape> {
         self.catch_up(true)?;
+        self.note_attributes(kernel);
         if self.is_full() {
             let most = BYTES_MAX >> 20;
             return Err(io::Error::other(format!(
@@ -360,28 +430,12 @@ impl Recorder {
             output.read_exact_at(&mut self.tape.output, 0)?;
         }
         let end = self.tape.events.len();
-        let (recorded, real) =
-            (Cut::prefix(end, end).apply(&self.tape).0, Folder::read(&self.root, kernel)?.0);
+        let (recorded, real) = (Cut::prefix(end, end).apply(&self.tape).0, Folder::read(&self.root, None)?.0);
         if let Some(name) = recorded.difference(&real) {
             return Err(io::Error::other(format!(
                 "the command changed {} in a way that squall cannot record",
                 quoted(name)
             )));
-        }
-        for (own, its) in recorded.names.values().zip(real.names.values()) {
-            if let (Entry::File(own), Entry::File(its)) = (own, its) {
-                let (own, its) = (&mut self.tape.base.files[*own], &real.files[*its]);
-                (own.mode, own.inode) = (its.mode, its.inode);
-            }
-        }
-        let created = self.tape.events.iter_mut().filter_map(|event| match &mut event.change {
-            Change::Create(entry) => Some((&event.name, entry)),
-            _ => None,
-        });
-        for (name, entry) in created.chain(&mut self.tape.base.names) {
-            if let (Entry::Folder(own), Some(Entry::Folder(its))) = (entry, real.names.get(name)) {
-                *own = *its;
-            }
         }
         Ok(self.tape)
     }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use squall_cluster::internal::is_within_page;
+use squall_kernel::files::Inode;
 
 use super::image::{Entry, FileId, Folder, by_page};
 
@@ -21,6 +22,11 @@ pub(super) enum Change {
     Resize {
         file: FileId,
         size: u64,
+    },
+    /// Whole pages lose their blocks, by `fallocate`.
+    Clear {
+        file: FileId,
+        pages: Range<u64>,
     },
     Create(Entry),
     Remove,
@@ -51,7 +57,9 @@ impl Event {
     /// The file whose contents or size it changes.
     pub fn file(&self) -> Option<FileId> {
         match self.change {
-            Change::Write { file, .. } | Change::Resize { file, .. } => Some(file),
+            Change::Write { file, .. } | Change::Resize { file, .. } | Change::Clear { file, .. } => {
+                Some(file)
+            }
             _ => None,
         }
     }
@@ -94,7 +102,7 @@ impl Event {
     pub fn site(&self) -> String {
         let verb = match self.change {
             Change::Write { .. } => "write",
-            Change::Resize { .. } => "truncate",
+            Change::Resize { .. } | Change::Clear { .. } => "truncate",
             Change::Create(_) => "create",
             Change::Remove => "unlink",
             Change::Rename { .. } | Change::Exchange { .. } => "rename",
@@ -111,6 +119,9 @@ impl Event {
                 format!("the write of {} at {offset} of {name}", in_bytes(bytes.len() as u64))
             }
             Change::Resize { size, .. } => format!("the resizing of {name} to {}", in_bytes(*size)),
+            Change::Clear { pages, .. } => {
+                format!("the clearing of {} at {} of {name}", in_bytes(pages.end - pages.start), pages.start)
+            }
             Change::Create(_) => format!("the creation of {name}"),
             Change::Remove => format!("the removal of {name}"),
             Change::Rename { to } => format!("the renaming of {name} to {}", quoted(to)),
@@ -163,11 +174,20 @@ pub(super) fn masked(name: &Path) -> String {
     name.split_inclusive(|c: char| !c.is_ascii_alphanumeric()).map(mask).collect()
 }
 
+/// What a call has made of the mode and the times of something.
+#[derive(Clone, Debug)]
+pub(super) enum Attributes {
+    File { file: FileId, mode: u32, inode: Option<Inode> },
+    Folder { name: PathBuf, mode: u32 },
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tape {
     /// The folder at the beginning, all of it durable. Files that were created later are empty here.
     pub base: Folder,
     pub events: Vec<Event>,
+    /// The modes and times, each with the point from which on it holds.
+    pub attributes: Vec<(usize, Attributes)>,
     /// What the command has printed.
     pub output: Vec<u8>,
     /// For each call that has printed: its point, and the length of the output after it.

@@ -58,6 +58,11 @@ impl AtRisk {
         self.undo.record_write(&self.file, offset, len, now).map(drop)
     }
 
+    pub fn clear(&mut self, range: Range<u64>, size: u64, era: u64, now: Instant) -> io::Result<()> {
+        self.before_change(range.clone(), now)?;
+        self.undo.record_clearing(era, &self.file, range, size, now).map(drop)
+    }
+
     pub fn resize(&mut self, size: u64, era: u64, now: Instant) -> io::Result<()> {
         self.before_change(size..u64::MAX, now)?;
         self.undo.record_resize_in(era, &self.file, size, now).map(drop)

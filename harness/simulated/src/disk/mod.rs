@@ -104,13 +104,29 @@ impl Disks {
             Ok((disk.touched(&touched, by, now)?, disk.shortened.take()))
         };
         let (answer, shortened) = self.with_disk(kernel, [Path::new(""); 2], change)?;
+        self.note_attributes(kernel);
         kernel.touched.len = shortened.unwrap_or(touched.len);
         Ok(answer)
     }
 
     /// As [`Disks::touched`], for a call with these paths of the machine.
-    pub fn change(&mut self, kernel: &Kernel, touched: &Touched, paths: [&Path; 2]) -> io::Result<i64> {
-        self.with_disk(kernel, paths, |disk, by, now| disk.touched(touched, by, now))
+    pub fn change(&mut self, kernel: &mut Kernel, touched: &Touched, paths: [&Path; 2]) -> io::Result<i64> {
+        let answer = self.with_disk(kernel, paths, |disk, by, now| disk.touched(touched, by, now))?;
+        self.note_attributes(kernel);
+        Ok(answer)
+    }
+
+    /// The running program is about to change the mode or the times of a file.
+    pub fn change_attributes(&mut self, kernel: &mut Kernel, file: &Path) -> io::Result<()> {
+        self.with_disk(kernel, [Path::new(""); 2], |disk, _, _| disk.change_attributes(file))?;
+        self.note_attributes(kernel);
+        Ok(())
+    }
+
+    fn note_attributes(&mut self, kernel: &mut Kernel) {
+        let recorder =
+            self.explorer.as_ref().and_then(|(node, _)| self.nodes.get_mut(node)?.recorder.as_mut());
+        recorder.into_iter().for_each(|recorder| recorder.note_attributes(Some(kernel)));
     }
 
     /// As [`Disks::change`], for opening an existing file.

@@ -158,6 +158,17 @@ impl NodeDisk {
         }
     }
 
+    /// The mode or the times of a file are about to change.
+    pub fn change_attributes(&mut self, file: &Path) -> io::Result<()> {
+        let real = behind(file);
+        if self.name(&real).is_none() && !self.names.is_aside(&real) {
+            return Ok(());
+        }
+        self.record(|recorder| {
+            recorder.catch_up(false).and_then(|()| recorder.changes_attributes(file, &real))
+        })
+    }
+
     fn record(&mut self, tell: impl FnOnce(&mut Recorder) -> io::Result<()>) -> io::Result<()> {
         self.recorder.as_mut().map_or(Ok(()), tell)
     }
@@ -336,11 +347,12 @@ impl NodeDisk {
                 false => at_risk.room.resize(size, wanted),
             }
             match clears {
-                true => at_risk.write(touched.offset, end.min(wanted).saturating_sub(touched.offset), now)?,
+                true => at_risk.clear(touched.offset..end, wanted, era, now)?,
                 false => at_risk.resize(wanted, era, now)?,
             }
-            self.record(|recorder| {
-                recorder.changes(&file, &path, if clears { touched.offset..end } else { 0..0 })
+            self.record(|recorder| match clears {
+                true => recorder.clears(&file, &path, touched.offset..end),
+                false => recorder.changes(&file, &path, 0..0),
             })?;
         }
         Ok(answer(&decision))

@@ -36,6 +36,7 @@ impl View<'_> {
                 let real =
                     if op == Op::Look { self.readable(&mut walk.entry)? } else { self.writable(&mut walk)? };
                 if op == Op::Change {
+                    self.disks.change_attributes(self.kernel, &real)?;
                     self.notify(&walk, libc::IN_ATTRIB);
                 }
                 self.kernel.fs.request.value = match (op, flags) {
@@ -143,6 +144,10 @@ impl View<'_> {
         }
         if given & libc::O_DIRECTORY != 0 && !walk.entry.is_folder() {
             return refuse(libc::ENOTDIR);
+        }
+        // Only a descriptor in `/proc` or `O_NOFOLLOW` ends at a link.
+        if !has(libc::O_PATH) && walk.entry.stored().is_some_and(|file| file.metadata.is_symlink()) {
+            return refuse(libc::ELOOP);
         }
         if has(libc::O_TMPFILE) {
             self.kernel.fs.request.found = Found::New;

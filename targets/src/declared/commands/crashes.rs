@@ -359,6 +359,12 @@ impl<'a> Crashes<'a> {
         if let Some((Hidden::Error, message)) = &self.deaths().hidden {
             self.properties.warn(format!("`verify` exited with 0 after an error ({message}); if that has cut it short, let it fail then"));
         }
+        let crashes = self.executor.test.crashes();
+        if crashes.contains(&Crash::DiskError)
+            && ![Crash::Kill, Crash::PowerLoss].iter().any(|it| crashes.contains(it))
+        {
+            self.properties.warn(format!("{UNTESTED}a crash after a disk error, before `write` can repair its files; add `kill` or `power-loss` to `crashes`"));
+        }
         if coverage.has_stores {
             self.properties.warn(format!("{UNTESTED}{STORES}"));
         }

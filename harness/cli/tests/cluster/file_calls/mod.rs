@@ -44,11 +44,14 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         local("file_calls_read_whole_files_while_they_are_replaced", races),
         Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states),
+        Test::new("file_calls_that_fail_are_followed_up_to_a_late_removal", late_removal).nightly(),
         Test::new("file_calls_of_unusual_stores_survive_in_a_simulation", || {
-            stores("simulated", &["unnamed", "punched", "adjacent"])
+            stores("simulated", &["unnamed", "punched", "cleared", "adjacent"])
         }),
-        local("file_calls_of_unusual_stores_survive_on_local", || stores("local", &["punched", "adjacent"]))
-            .nightly(),
+        local("file_calls_of_unusual_stores_survive_on_local", || {
+            stores("local", &["punched", "cleared", "synced", "adjacent"])
+        })
+        .nightly(),
     ];
     tests.into_iter().map(|test| test.needs(python)).collect()
 }
@@ -125,17 +128,34 @@ fn full_ext4() {
 fn stores(provider: &str, kinds: &[&str]) {
     for kind in kinds {
         let script = format!("rm -f /tmp/done; exec python3 -S $here/stores.py {kind} serve");
-        let steps = (1..=4).map(|at| format!("{{at: {at}s, for: 10ms, fault: torn-write}}"));
+        let steps = (1..=4)
+            .map(|at| format!("{{at: {at}s, for: 10ms, fault: {}}}", ["torn-write", "power-loss"][at % 2]));
         run(&project("stores.py", &script, "/tmp/done"), provider, &Vec::from_iter(steps).join(", "), "5s");
     }
 }
 
 fn stores_in_crash_states() {
-    for kind in ["unnamed", "punched", "adjacent"] {
-        let project = project("stores.py", "", "");
-        let command = |action| json!(["python3", "-S", "{dir}/stores.py", kind, action]);
-        let test = json!({"write": command("write"), "verify": command("verify"), "crashes": ["power-loss"]});
-        project.write("target.yaml", json!({"name": "store", "test": test}).to_string());
-        project.ends_with(0, "run target.yaml --seed 1");
+    for (kind, crash) in
+        [("unnamed", "power-loss"), ("cleared", "power-loss"), ("adjacent", "power-loss"), ("sealed", "kill")]
+    {
+        crash_states("stores.py", kind, &[crash], 0);
     }
+}
+
+fn late_removal() {
+    for crash in ["kill", "power-loss"] {
+        crash_states("checkpoint.py", "careless", &["disk-error", crash], 1);
+    }
+    crash_states("checkpoint.py", "careful", &["disk-error", "kill"], 0);
+    let said = crash_states("checkpoint.py", "careless", &["disk-error"], 0);
+    assert!(said.contains("not tested: a crash after a disk error"), "{said}");
+}
+
+#[track_caller]
+fn crash_states(program: &str, kind: &str, crashes: &[&str], code: i32) -> String {
+    let project = project(program, "", "");
+    let command = |action| json!(["python3", "-S", format!("{{dir}}/{program}"), kind, action]);
+    let test = json!({"write": command("write"), "verify": command("verify"), "crashes": crashes});
+    project.write("target.yaml", json!({"name": "store", "test": test}).to_string());
+    project.ends_with(code, "run target.yaml --seed 1").stderr
 }

@@ -14,6 +14,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 LIBC.mmap.restype = ctypes.c_void_p
 FOLDER = os.open(".", os.O_RDONLY)
 PAGE, COUNT, MAP_FIXED = mmap.PAGESIZE, 3, 0x10
+MAPPINGS = []
 
 
 def unnamed(number):
@@ -50,13 +51,38 @@ def adjacent(number):
     assert not LIBC.msync(ctypes.c_void_p(start), 2 * PAGE, 4)
 
 
+def cleared(number):
+    """A punched hole is saved with the names that follow it."""
+    file = flushed(f"r{number}", b"x" * PAGE + b"record")
+    assert not LIBC.fallocate(file, 3, ctypes.c_long(0), ctypes.c_long(PAGE))
+    flushed(f"marker{number}", b"")
+
+
+def synced(number):
+    """`syncfs` saves the stores to a mapping."""
+    MAPPINGS.append(mmap.mmap(flushed(f"r{number}", bytes(200 * PAGE + 6)), 0))
+    MAPPINGS[-1][:] = bytes(200 * PAGE) + b"record"
+    assert not LIBC.syncfs(FOLDER)
+
+
+def sealed(number):
+    """A file is complete if it is read-only, or older than today."""
+    file = flushed(f"r{number}", b"record")
+    os.fchmod(file, 0o444)
+    os.utime(file, (5, 5))
+
+
 def verify(numbers):
     for number in numbers:
-        assert Path(f"r{number}").read_bytes() == b"record", f"lost {number}"
+        assert Path(f"r{number}").read_bytes().lstrip(b"\0") == b"record", number
+    for file in Path().glob("r*"):
+        is_sealed = not file.stat().st_mode & 0o200, file.stat().st_mtime == 5
+        assert not any(is_sealed) or file.read_bytes() == b"record", file
+        assert all(is_sealed) or kind != "sealed" or file.name[1:] not in numbers, file
 
 
 kind, action = sys.argv[1:]
-add = {"unnamed": unnamed, "punched": punched, "adjacent": adjacent}[kind]
+add = globals()[kind]
 if action == "write":
     for number in range(COUNT):
         add(number)

@@ -286,6 +286,13 @@ impl Queue {
         let mut states = vec![(end, Pattern::NoneStays)];
         if matches!(origin.cause, Some(Cause::Failure(_))) {
             states.extend(patterns::after_failure(&origin.tape));
+            let kills = |point| crashes.contains(&Crash::Kill) && !origin.tape.unreal.contains(&point);
+            states.extend(patterns::discards_after_failure(&origin.tape).map(|(at, event)| {
+                match kills(at + 1) {
+                    true => (at + 1, Pattern::AllStay),
+                    false => (event.durable_from.min(end), Pattern::NoneStays),
+                }
+            }));
         }
         states.retain(|(_, pattern)| crashes.contains(&pattern.crash()));
         let states = [(end, Pattern::AllStay)].into_iter().chain(states).rev();

@@ -65,11 +65,20 @@ CASES = {
 
 
 def fill(file):
-    for size in (1 << 20, 4096, 4096):
+    """Writing back frees blocks that ext4 had reserved, so this takes rounds."""
+    size = None
+    while size != (size := os.fstat(file).st_size):
+        LIBC.syncfs(file)
         with contextlib.suppress(OSError):
             while True:
-                os.write(file, bytes(size))
-        LIBC.syncfs(file)
+                os.write(file, DATA[:4096])
+
+
+def wait_until_full(file):
+    with contextlib.suppress(OSError):
+        while True:
+            os.write(file, DATA[:4096])
+            time.sleep(0.02)
 
 
 files = {name: written(name) for name in [*CASES, "filler"]}
@@ -77,13 +86,8 @@ for name, (prepare, _) in CASES.items():
     prepare(files[name])
 LIBC.syncfs(files["filler"])
 os.close(os.open("done", os.O_CREAT))
-if sys.argv[1:] == ["fill"]:
-    fill(files["filler"])
-with contextlib.suppress(OSError):
-    while True:
-        os.write(files["filler"], DATA[:4096])
-        time.sleep(0.02)
 for name, (_, call) in CASES.items():
+    (fill if sys.argv[1:] == ["fill"] else wait_until_full)(files["filler"])
     try:
         result = call(files[name])
     except OSError as error:

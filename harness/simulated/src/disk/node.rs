@@ -1,7 +1,8 @@
 //! One node's disk.
 
+mod found;
+
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
 use std::fs::{File, Metadata};
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
@@ -23,29 +24,14 @@ use super::at_risk::AtRisk;
 use super::lost::{Before, FileLoss};
 use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
-use super::program::{Caller, Mapping};
+use super::program::Caller;
 use crate::crash::Recorder;
+use found::{Found, behind};
 
 /// Data older than this is durable: kernels write it back by then.
 const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
 /// How often mapped files are searched for stores, to learn their age.
 const SEARCH_EVERY: Duration = Duration::from_secs(5);
-/// What a file is called whose name at the time of opening is gone for good.
-const REMOVED: &str = "(removed)";
-/// What a file is called that was opened without a name.
-const UNNAMED: &str = "(unnamed)";
-
-/// A file or folder of the data folder that a call is about.
-struct Found {
-    /// Where it can be opened.
-    link: PathBuf,
-    /// Where it is on the machine. That is outside the data folder once it was removed.
-    real: PathBuf,
-    /// Its path for faults and for people.
-    path: PathBuf,
-    metadata: Metadata,
-}
-
 /// What becomes durable when a flush is over.
 #[derive(Clone, Debug, Default)]
 struct Flush {
@@ -190,29 +176,6 @@ impl NodeDisk {
         }
     }
 
-    /// The file behind a descriptor, if it is one of the data folder.
-    fn described(&self, descriptor: u64, by: &Caller) -> io::Result<Option<Found>> {
-        let link = by.descriptor(descriptor);
-        let real = undeleted(link.read_link()?);
-        if self.name(&real).is_none() && !self.names.is_aside(&real) {
-            return Ok(None);
-        }
-        let metadata = link.metadata()?;
-        Ok(self.found(link, real, metadata))
-    }
-
-    /// Crash states concern a removed file only while it can come back, or has another name. Faults hit it as long as it is open.
-    fn found(&self, link: PathBuf, real: PathBuf, metadata: Metadata) -> Option<Found> {
-        let path = match self.names.is_aside(&real) {
-            // Linux calls a file from `O_TMPFILE` by its inode number, which differs from run to run.
-            false if is_unnamed(&real, &metadata) => real.with_file_name(UNNAMED),
-            false => real.clone(),
-            true if metadata.nlink() == 0 && self.recorder.is_some() => return None,
-            true => self.names.former(&real).cloned().unwrap_or_else(|| self.root.join(REMOVED)),
-        };
-        self.name(&path).is_some().then_some(Found { link, real, path, metadata })
-    }
-
     /// The file at a path that can be opened, and what would undo its changes.
     fn at_risk(&mut self, at: &Path, metadata: &Metadata) -> io::Result<&mut AtRisk> {
         let id = (metadata.dev(), metadata.ino());
@@ -240,19 +203,6 @@ impl NodeDisk {
             Some(file) => ask(file.room()),
             None => ask(&Room::default()),
         }
-    }
-
-    /// See [`super::Disks::hidden_links`].
-    pub fn hidden_links(&self, file: &Path) -> io::Result<u64> {
-        let metadata = if is_descriptor(file) { file.metadata()? } else { file.symlink_metadata()? };
-        Ok(self.names.links_aside(&behind(file), &metadata))
-    }
-
-    /// See [`super::Disks::is_full`].
-    pub fn is_full_at(&self, file: &Path) -> bool {
-        let is_full = self.recorder.as_ref().map_or_else(|| self.rules.is_full(), Recorder::has_filled_disk);
-        let real = behind(file);
-        is_full && (self.name(&real).is_some() || self.names.is_aside(&real))
     }
 
     fn make_room(&mut self) {
@@ -523,14 +473,6 @@ impl NodeDisk {
         Ok(answer(&decision) as u64)
     }
 
-    /// The file of the data folder behind a mapping, with the offset in it.
-    fn mapped(&self, mapping: Mapping) -> Option<(Found, u64)> {
-        let (real, inode, offset) = mapping.shared?;
-        let known = || self.files.iter().find(|file| file.id.1 == inode)?.file.metadata().ok();
-        let metadata = real.metadata().ok().or_else(known)?;
-        Some((self.found(real.clone(), undeleted(real), metadata)?, offset))
-    }
-
     /// See [`super::Disks::map`].
     pub fn map(&mut self, descriptor: i32, address: u64, by: &Caller) -> io::Result<()> {
         let found = match u64::try_from(descriptor) {
@@ -675,28 +617,6 @@ fn raise_limit_on_open_files() -> io::Result<()> {
             && libc::setrlimit(libc::RLIMIT_NOFILE, &libc::rlimit { rlim_cur: limit.rlim_max, ..limit }) == 0
     };
     if raised { Ok(()) } else { Err(io::Error::last_os_error()) }
-}
-
-/// A path that Linux has shown, without its mark of a file that has no name any more.
-fn undeleted(path: PathBuf) -> PathBuf {
-    match path.as_os_str().as_bytes().strip_suffix(b" (deleted)") {
-        Some(name) => PathBuf::from(OsStr::from_bytes(name)),
-        None => path,
-    }
-}
-
-fn is_unnamed(path: &Path, about: &Metadata) -> bool {
-    let name = path.file_name().unwrap_or_default().as_bytes();
-    name.strip_prefix(b"#").is_some_and(|number| number == about.ino().to_string().as_bytes())
-}
-
-fn is_descriptor(path: &Path) -> bool {
-    path.starts_with("/proc")
-}
-
-/// Where a file is or was, which may be given as a descriptor in `/proc`.
-fn behind(file: &Path) -> PathBuf {
-    is_descriptor(file).then(|| file.read_link().ok()).flatten().map_or_else(|| file.to_owned(), undeleted)
 }
 
 /// An error number, or how late the answer is to come.

@@ -209,6 +209,8 @@ async fn run_phases(
     progress.phase("provision");
     let mut needs = sequel.as_ref().map_or_else(|| spec.nemesis.needs(), |it| it.needs.clone());
     needs.insert(Capability::Nodes);
+    // Crash states must know the holes and the reserved space that `setup` leaves.
+    needs.extend(described::tries_crash_states(&*spec.target).then_some(Capability::Disk));
     let mut hosts = spec.target.described().map(described::Described::hosts).unwrap_or_default();
     Preparation::of(&spec).ask(provider, spec.nodes, &mut hosts, &mut needs);
     let wanted = ClusterSpec {

@@ -40,8 +40,9 @@ impl Control {
             }
             Control::Folders => {
                 for entry in folder.names.values_mut() {
-                    if matches!(entry, Entry::File(file) if written.contains(file)) {
-                        *entry = Entry::Folder(0o755);
+                    if written.contains(&entry.id()) {
+                        folder.files[entry.id()].mode = 0o755;
+                        *entry = Entry::Folder(entry.id());
                     }
                 }
             }

@@ -9,7 +9,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::ops::Range;
 
 use super::image::{Entry, FileId, Folder};
-use super::tape::{Attributes, Change, Event, Tape};
+use super::tape::{Change, Event, Tape};
 
 /// The changes that survive, beside those that are durable. Each number stands for the events before that index.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,14 +46,11 @@ impl Cut {
         let is_journaled =
             |index: usize, event: &Event| index < self.journal || event.durable_from <= self.point;
         let mut folder = tape.base.clone();
-        let mut attributes = tape.attributes.iter().peekable();
-        for point in 0..=self.point {
-            while let Some((_, new)) = attributes.next_if(|(from, _)| *from <= point) {
-                set(&mut folder, new);
-            }
-            if let Some(event) = events.get(point).filter(|event| is_journaled(point, event)) {
-                rename(&mut folder, event);
-            }
+        for new in tape.attributes.iter().take_while(|it| it.from <= self.point) {
+            (folder.files[new.file].mode, folder.files[new.file].inode) = (new.mode, new.inode);
+        }
+        for (_, event) in events.iter().enumerate().filter(|(index, event)| is_journaled(*index, event)) {
+            rename(&mut folder, event);
         }
         let named = folder
             .names
@@ -61,10 +58,11 @@ impl Cut {
             .filter_map(|entry| if let Entry::File(id) = entry { Some(*id) } else { None });
         let (mut open, mut digest): (BTreeSet<FileId>, _) = (named.collect(), DefaultHasher::new());
         folder.names.hash(&mut digest);
-        open.iter().for_each(|file| folder.files[*file].mode.hash(&mut digest));
+        folder.names.values().for_each(|entry| folder.files[entry.id()].mode.hash(&mut digest));
         for (index, event) in events.iter().enumerate() {
             let Some(file) = event.file().filter(|file| open.contains(file)) else { continue };
             let image = &mut folder.files[file];
+            image.room.forget_holes();
             match &event.change {
                 Change::Resize { size, .. } if is_journaled(index, event) => {
                     image.resize(*size);
@@ -99,19 +97,6 @@ impl Cut {
             }
         }
         (folder, digest.finish())
-    }
-}
-
-fn set(folder: &mut Folder, attributes: &Attributes) {
-    match attributes {
-        Attributes::File { file, mode, inode } => {
-            (folder.files[*file].mode, folder.files[*file].inode) = (*mode, *inode);
-        }
-        Attributes::Folder { name, mode } => {
-            if let Some(Entry::Folder(own)) = folder.names.get_mut(name) {
-                *own = *mode;
-            }
-        }
     }
 }
 

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata, Permissions};
 use std::io;
+use std::mem::discriminant;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
+use std::os::unix::fs::{FileExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use squall_cluster::internal::Room;
 use squall_kernel::Kernel;
 use squall_kernel::files::{Inode, Origin};
 
@@ -21,13 +23,15 @@ const RUN: usize = 1 << 20;
 /// The place of a file in [`Folder::files`].
 pub(super) type FileId = usize;
 
-/// A file's contents. Copies share their pages.
+/// A file's contents and attributes. Folders, links and pipes have only the latter. Copies share their pages.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Image {
     pub size: u64,
     /// Its permissions, and what the simulation knows of it. A crash leaves these as they are at its moment.
     pub mode: u32,
     pub inode: Option<Inode>,
+    /// Where `setup` has left it holes or reserved space.
+    pub room: Room,
     /// By offset. Holes have none, and bytes beyond the size are zero.
     pages: BTreeMap<u64, Arc<[u8; PAGE]>>,
 }
@@ -124,28 +128,34 @@ pub(super) fn by_page(range: Range<u64>) -> impl Iterator<Item = Range<u64>> {
         .filter(|part| !part.is_empty())
 }
 
-/// What a name leads to. Sockets and pipes are left out, as if the restart had removed them.
+/// What a name leads to. Sockets are left out, as if the restart had removed them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Entry {
-    /// With its permissions.
-    Folder(u32),
+    Folder(FileId),
     File(FileId),
-    Link(PathBuf),
+    Link(FileId, PathBuf),
+    Pipe(FileId),
 }
 
 impl Entry {
-    /// What is at a path. `id` is asked only for a regular file.
+    /// What is at a path.
     pub fn at(
         path: &Path,
         about: &Metadata,
         id: impl FnOnce() -> io::Result<FileId>,
     ) -> io::Result<Option<Entry>> {
         Ok(match about.file_type() {
-            kind if kind.is_dir() => Some(Entry::Folder(mode_of(about))),
+            kind if kind.is_dir() => Some(Entry::Folder(id()?)),
             kind if kind.is_file() => Some(Entry::File(id()?)),
-            kind if kind.is_symlink() => Some(Entry::Link(path.read_link()?)),
+            kind if kind.is_symlink() => Some(Entry::Link(id()?, path.read_link()?)),
+            kind if kind.is_fifo() => Some(Entry::Pipe(id()?)),
             _ => None,
         })
+    }
+
+    pub fn id(&self) -> FileId {
+        let (Entry::Folder(id) | Entry::File(id) | Entry::Link(id, _) | Entry::Pipe(id)) = self;
+        *id
     }
 }
 
@@ -164,27 +174,27 @@ pub(super) type Inodes = BTreeMap<(u64, u64), FileId>;
 pub(super) struct Folder {
     /// By relative path, so a folder comes right before its contents.
     pub names: BTreeMap<PathBuf, Entry>,
+    /// The first has the attributes of the folder itself.
     pub files: Vec<Image>,
 }
 
 impl Folder {
     pub fn read(root: &Path, mut kernel: SeenBy<'_>) -> io::Result<(Folder, Inodes)> {
         let (mut folder, mut inodes) = (Folder::default(), Inodes::new());
+        let mut id_of = |path: &Path, about: &Metadata| {
+            let id = *inodes.entry((about.dev(), about.ino())).or_insert(folder.files.len());
+            if id == folder.files.len() {
+                let inode = kernel.as_mut().and_then(|kernel| kernel.fs.inodes.known(key(about)).copied());
+                let contents =
+                    if about.is_file() { Image::read(&File::open(path)?)? } else { Image::default() };
+                folder.files.push(Image { mode: mode_of(about), inode, ..contents });
+            }
+            Ok(id)
+        };
+        id_of(root, &root.metadata()?)?;
         for (name, about) in list(root)? {
             let path = root.join(&name);
-            let entry = Entry::at(&path, &about, || {
-                let id = *inodes.entry((about.dev(), about.ino())).or_insert(folder.files.len());
-                if id == folder.files.len() {
-                    let inode =
-                        kernel.as_mut().and_then(|kernel| kernel.fs.inodes.known(key(&about)).copied());
-                    folder.files.push(Image {
-                        mode: mode_of(&about),
-                        inode,
-                        ..Image::read(&File::open(&path)?)?
-                    });
-                }
-                Ok(id)
-            })?;
+            let entry = Entry::at(&path, &about, || id_of(&path, &about))?;
             folder.names.extend(entry.map(|entry| (name, entry)));
         }
         Ok((folder, inodes))
@@ -194,8 +204,8 @@ impl Folder {
     pub fn difference<'a>(&'a self, other: &'a Folder) -> Option<&'a PathBuf> {
         let differs = |name: &&PathBuf| match (self.names.get(*name), other.names.get(*name)) {
             (Some(Entry::File(own)), Some(Entry::File(its))) => !self.files[*own].equals(&other.files[*its]),
-            (Some(Entry::Folder(_)), Some(Entry::Folder(_))) => false,
-            (own, its) => own != its,
+            (Some(Entry::Link(_, own)), Some(Entry::Link(_, its))) => own != its,
+            (own, its) => own.map(discriminant) != its.map(discriminant),
         };
         self.names.keys().chain(other.names.keys()).find(differs)
     }
@@ -226,17 +236,20 @@ impl Folder {
         for (name, about) in list(root)?.into_iter().rev() {
             match self.names.get(&name) {
                 Some(Entry::Folder(_)) if about.is_dir() => {}
+                Some(Entry::Pipe(_)) if about.file_type().is_fifo() => {}
                 Some(Entry::File(..)) if about.is_file() && about.nlink() == 1 => {}
                 _ if about.is_dir() => fs::remove_dir_all(root.join(name))?,
                 _ => fs::remove_file(root.join(name))?,
             }
         }
         let (mut inodes, mut firsts) = (Inodes::new(), BTreeMap::new());
-        for (name, entry) in &self.names {
+        for (name, entry) in [(&PathBuf::new(), &Entry::Folder(0))].into_iter().chain(&self.names) {
             let path = root.join(name);
             match entry {
                 Entry::Folder(_) => fs::create_dir_all(&path)?,
-                Entry::Link(target) => std::os::unix::fs::symlink(target, &path)?,
+                Entry::Pipe(_) if path.exists() => {}
+                Entry::Pipe(_) => nix::unistd::mkfifo(&path, nix::sys::stat::Mode::S_IRWXU)?,
+                Entry::Link(_, target) => std::os::unix::fs::symlink(target, &path)?,
                 Entry::File(id) => match firsts.get(id) {
                     Some(first) => {
                         fs::remove_file(&path).or(Ok(())).and_then(|()| fs::hard_link(first, &path))?
@@ -245,23 +258,18 @@ impl Folder {
                 },
             }
             let about = path.symlink_metadata()?;
-            let (mode, known) = match entry {
-                Entry::File(id) => {
-                    inodes.insert((about.dev(), about.ino()), *id);
-                    (self.files[*id].mode, self.files[*id].inode)
-                }
-                Entry::Folder(mode) => (*mode, None),
-                Entry::Link(_) => (mode_of(&about), None),
-            };
-            if mode_of(&about) != mode {
+            let Image { mode, inode, .. } = self.files[entry.id()];
+            inodes.insert((about.dev(), about.ino()), entry.id());
+            if mode_of(&about) != mode && !about.is_symlink() {
                 fs::set_permissions(&path, Permissions::from_mode(mode))?;
             }
-            if let Some(kernel) = &mut kernel {
-                let now = kernel.file_time();
-                let inode = kernel.fs.inodes.create(key(&about), Origin::Run, known.map(|it| it.number), now);
-                known.inspect(|it| {
-                    (inode.withheld, inode.changed, inode.modified) = (it.withheld, it.changed, it.modified)
-                });
+            match (&mut kernel, inode) {
+                (Some(kernel), Some(inode)) => kernel.fs.inodes.restore(key(&about), inode),
+                (Some(kernel), None) => {
+                    let now = kernel.file_time();
+                    kernel.fs.inodes.create(key(&about), Origin::Run, None, now);
+                }
+                (None, _) => {}
             }
         }
         Ok(inodes)

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use squall_cluster::DiskCall;
-use squall_cluster::internal::{inner_pages, whole_pages};
+use squall_cluster::internal::{Room, inner_pages, whole_pages};
 
 use super::cut::Cut;
 use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, by_page, mode_of};
@@ -81,6 +81,8 @@ pub(crate) struct Recorder {
     begun: Option<(Begun, PathBuf)>,
     /// The entries of the tape's `attributes` that lack what the simulation knows of their file, each with its key there.
     incomplete: Vec<(usize, u64)>,
+    /// The folders in which the last call has changed a name.
+    changed_folders: Vec<PathBuf>,
     /// By thread.
     flushes: BTreeMap<u32, Flush>,
     /// The indexes of the events that are not durable.
@@ -113,6 +115,7 @@ impl Recorder {
             inodes,
             mapped: BTreeMap::new(),
             begun: None,
+            changed_folders: Vec::new(),
             incomplete: Vec::new(),
             flushes: BTreeMap::new(),
             unflushed: Vec::new(),
@@ -134,7 +137,7 @@ impl Recorder {
     }
 
     fn is_full(&self) -> bool {
-        self.tape.events.len().max(self.tape.attributes.len() / 4) > EVENTS_MAX || self.bytes > BYTES_MAX
+        self.tape.events.len().max(self.tape.attributes.len() / 8) > EVENTS_MAX || self.bytes > BYTES_MAX
     }
 
     fn push(&mut self, change: Change, name: PathBuf, printed: u64) {
@@ -162,10 +165,10 @@ impl Recorder {
         });
     }
 
-    /// Linux reuses the numbers of removed files, so an empty file with no more than `links` names counts as a new one.
+    /// Linux reuses the numbers of removed files, so a folder, or something without contents and with no more than `links` names, counts as new.
     fn id(&mut self, about: &Metadata, links: u64) -> FileId {
-        let key = (about.dev(), about.ino());
-        if !self.inodes.contains_key(&key) || about.len() == 0 && about.nlink() <= links {
+        let (key, is_blank) = ((about.dev(), about.ino()), about.len() == 0 || !about.is_file());
+        if !self.inodes.contains_key(&key) || about.is_dir() || is_blank && about.nlink() <= links {
             self.inodes.insert(key, self.files.len());
             self.files.push(Image::default());
             self.tape.base.files.push(Image::default());
@@ -174,25 +177,23 @@ impl Recorder {
     }
 
     /// Puts on the tape the mode that a call has left. [`Recorder::note_attributes`] adds the times.
-    fn push_attributes(&mut self, about: &Metadata, name: PathBuf) {
-        let (point, mode) = (self.tape.events.len(), mode_of(about));
-        match self.inodes.get(&(about.dev(), about.ino())) {
-            _ if self.is_full() => {}
-            _ if about.is_dir() => self.tape.attributes.push((point, Attributes::Folder { name, mode })),
-            Some(&file) if about.is_file() => {
-                self.incomplete.push((self.tape.attributes.len(), key(about)));
-                self.tape.attributes.push((point, Attributes::File { file, mode, inode: None }));
-            }
-            _ => {}
+    fn push_attributes(&mut self, about: &Metadata) {
+        if let Some(&file) = self.inodes.get(&(about.dev(), about.ino())).filter(|_| !self.is_full()) {
+            self.incomplete.push((self.tape.attributes.len(), key(about)));
+            self.tape.attributes.push(Attributes {
+                from: self.tape.events.len(),
+                file,
+                mode: mode_of(about),
+                inode: None,
+            });
         }
     }
 
     /// To be called after [`Recorder::catch_up`], before the next call changes a file's time.
     pub fn note_attributes(&mut self, mut kernel: SeenBy<'_>) {
         for (place, key) in self.incomplete.drain(..) {
-            if let (_, Attributes::File { inode, .. }) = &mut self.tape.attributes[place] {
-                *inode = kernel.as_mut().and_then(|kernel| kernel.fs.inodes.known(key).copied());
-            }
+            self.tape.attributes[place].inode =
+                kernel.as_mut().and_then(|kernel| kernel.fs.inodes.known(key).copied());
         }
     }
 
@@ -245,13 +246,16 @@ impl Recorder {
                     if let Some(about) = &about
                         && let Some(entry) = Entry::at(&path, about, || Ok(self.id(about, 1)))?
                     {
-                        self.push(Change::Create(entry), name.clone(), self.printed);
+                        self.push(Change::Create(entry), name, self.printed);
                     }
                     about
                 }
                 Begun::Attributes(real) => Some(real.metadata()?),
             };
-            about.into_iter().for_each(|about| self.push_attributes(&about, name.clone()));
+            about.iter().for_each(|about| self.push_attributes(about));
+        }
+        for folder in std::mem::take(&mut self.changed_folders) {
+            folder.symlink_metadata().iter().for_each(|about| self.push_attributes(about));
         }
         let printed = self.output.as_ref().map_or(Ok(0), |file| file.metadata().map(|about| about.len()))?;
         if std::mem::replace(&mut self.printed, printed) < printed {
@@ -284,6 +288,13 @@ impl Recorder {
         }
         self.printed_when_searched = self.printed;
         Ok(())
+    }
+
+    /// Where a file that the command has not changed yet has blocks.
+    pub fn room_of(&self, about: &Metadata) -> Room {
+        let known = self.inodes.get(&(about.dev(), about.ino())).map(|id| &self.files[*id]);
+        // Linux may have given the number of a removed file to a new one.
+        known.filter(|image| image.size == about.len()).map(|image| image.room.clone()).unwrap_or_default()
     }
 
     /// Counts a call, and returns the error number if it is to fail.
@@ -321,9 +332,10 @@ impl Recorder {
         self.tape.short_write = Some(bytes);
     }
 
-    /// The flush of a range of a file is refused.
+    /// The flush of a range of a file is refused. A mapped file keeps its pages, because a program that stores the same bytes again is not seen.
     pub fn flush_fails(&mut self, about: &Metadata, range: Range<u64>) {
-        let (own, pages) = (self.inodes.get(&(about.dev(), about.ino())), whole_pages(range));
+        let own = self.inodes.get(&(about.dev(), about.ino())).filter(|id| !self.mapped.contains_key(id));
+        let pages = whole_pages(range);
         let writes = self.unflushed.iter().filter_map(|at| self.tape.events[*at].written());
         for (file, written) in writes.filter(|(file, _)| Some(file) == own && about.is_file()) {
             let parts = by_page(written).filter(|part| pages.contains(&part.start));
@@ -363,14 +375,17 @@ impl Recorder {
 
     /// Something is about to get this name.
     pub fn creates(&mut self, path: &Path) {
+        self.changed_folders.extend(path.parent().map(Path::to_owned));
         self.begun = Some((Begun::Create, self.relative(path)));
     }
 
     pub fn removed(&mut self, path: &Path) {
+        self.changed_folders.extend(path.parent().map(Path::to_owned));
         self.push(Change::Remove, self.relative(path), self.printed);
     }
 
     pub fn renamed(&mut self, from: &Path, to: &Path, exchanges: bool) {
+        self.changed_folders.extend([from, to].into_iter().filter_map(Path::parent).map(Path::to_owned));
         let to = self.relative(to);
         let change = if exchanges { Change::Exchange { with: to } } else { Change::Rename { to } };
         self.push(change, self.relative(from), self.printed);

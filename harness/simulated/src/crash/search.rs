@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use squall_cluster::Random;
 use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
+use squall_cluster::internal::Room;
 use squall_kernel::Kernel;
 
 use super::controls::Control;
@@ -66,16 +67,20 @@ pub(crate) struct Explorer {
 }
 
 impl Explorer {
-    /// Begins in the data folder `root` of the run in `run`; the node's other files go to `layer`. The first step is
+    /// Begins in the data folder `root` of the run in `run`; the node's other files go to `layer`. `rooms` are by device and inode. The first step is
     /// [`Step::Write`], with this recorder.
     pub fn begin(
         search: Search,
         root: &Path,
         run: &Path,
         layer: PathBuf,
+        rooms: Vec<((u64, u64), Room)>,
         kernel: &mut Kernel,
     ) -> io::Result<(Explorer, Recorder)> {
-        let (base, inodes) = Folder::read(root, Some(kernel))?;
+        let (mut base, inodes) = Folder::read(root, Some(kernel))?;
+        for (id, room) in rooms.into_iter().filter_map(|(key, room)| Some((*inodes.get(&key)?, room))) {
+            base.files[id].room = room;
+        }
         let explorer = Explorer {
             queue: Queue::new(search.sector, Random::new(search.seed)),
             end: search.states,

@@ -174,11 +174,14 @@ pub(super) fn masked(name: &Path) -> String {
     name.split_inclusive(|c: char| !c.is_ascii_alphanumeric()).map(mask).collect()
 }
 
-/// What a call has made of the mode and the times of something.
+/// What a call has made of the mode, the owner and the times of something.
 #[derive(Clone, Debug)]
-pub(super) enum Attributes {
-    File { file: FileId, mode: u32, inode: Option<Inode> },
-    Folder { name: PathBuf, mode: u32 },
+pub(super) struct Attributes {
+    /// The first point at which they hold.
+    pub from: usize,
+    pub file: FileId,
+    pub mode: u32,
+    pub inode: Option<Inode>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -186,8 +189,7 @@ pub(super) struct Tape {
     /// The folder at the beginning, all of it durable. Files that were created later are empty here.
     pub base: Folder,
     pub events: Vec<Event>,
-    /// The modes and times, each with the point from which on it holds.
-    pub attributes: Vec<(usize, Attributes)>,
+    pub attributes: Vec<Attributes>,
     /// What the command has printed.
     pub output: Vec<u8>,
     /// For each call that has printed: its point, and the length of the output after it.

@@ -224,7 +224,7 @@ fn folders_move_with_their_contents_and_links_stay_links() {
         Vec::from_iter(folder.names.keys()),
         ["new", "new/deep", "new/deep/file", "old-link"].map(PathBuf::from).each_ref()
     );
-    assert_eq!(folder.store(copy.path(), None).unwrap().len(), 1);
+    assert_eq!(folder.store(copy.path(), None).unwrap().len(), 4, "three folders and one file");
     assert_eq!(folder.difference(&Folder::read(copy.path(), None).unwrap().0), None);
 }
 

@@ -28,9 +28,10 @@ impl Disks {
         search: Search,
         kernel: &mut Kernel,
     ) -> io::Result<Step> {
+        let rooms = self.nodes.remove(&node).map(NodeDisk::into_rooms).transpose()?.unwrap_or_default();
         let mut disk = NodeDisk::new(&outside(folder, &self.run), search.seed, self.now(kernel))?;
         let layer = self.run.canonicalize()?.join(ROOTS).join(node.to_string());
-        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run, layer, kernel)?;
+        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run, layer, rooms, kernel)?;
         (disk.recorder, self.explorer) = (Some(recorder), Some((node, explorer)));
         self.nodes.insert(node, disk);
         kernel.disks |= 1 << node;

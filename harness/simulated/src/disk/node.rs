@@ -188,7 +188,7 @@ impl NodeDisk {
                     id,
                     file,
                     undo: Undo::default(),
-                    room: Room::default(),
+                    room: self.first_room(metadata),
                     shadow: None,
                 });
                 self.files.len() - 1
@@ -201,8 +201,18 @@ impl NodeDisk {
     fn ask_room<T>(&mut self, metadata: &Metadata, ask: impl FnOnce(&Room) -> T) -> T {
         match self.files.iter_mut().find(|file| file.id == (metadata.dev(), metadata.ino())) {
             Some(file) => ask(file.room()),
-            None => ask(&Room::default()),
+            None => ask(&self.first_room(metadata)),
         }
+    }
+
+    fn first_room(&self, metadata: &Metadata) -> Room {
+        self.recorder.as_ref().map(|recorder| recorder.room_of(metadata)).unwrap_or_default()
+    }
+
+    /// Makes all durable, and returns where the files have blocks, by device and inode.
+    pub fn into_rooms(mut self) -> io::Result<Vec<((u64, u64), Room)>> {
+        self.settle()?;
+        Ok(self.files.iter_mut().map(|file| (file.id, file.room().clone())).collect())
     }
 
     fn make_room(&mut self) {
@@ -579,6 +589,9 @@ impl NodeDisk {
             (torn, journal_end(self.names.times().chain(resizes).collect(), now, &mut random))
         });
         for mut file in std::mem::take(&mut self.files) {
+            if !file.undo.is_empty() {
+                file.room.forget_holes();
+            }
             let unflushed = FileLoss::unflushed(&file.undo, now);
             let lost = match torn {
                 Some((torn, end)) => file.undo.tear(end, torn, &mut random)?,
@@ -590,7 +603,6 @@ impl NodeDisk {
             sum.torn_writes += lost.torn_writes;
             sum.files += lost.files;
             sum.survived += lost.survived;
-            file.room.forget_holes();
             self.files.extend(file.is_sparse().then_some(AtRisk { shadow: None, ..file }));
         }
         let names = self.names.lose(torn.map(|(_, end)| end))?;

@@ -44,6 +44,7 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         local("file_calls_read_whole_files_while_they_are_replaced", races),
         Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states),
+        Test::new("file_calls_of_a_set_up_are_kept_in_crash_states", kept),
         Test::new("file_calls_that_fail_are_followed_up_to_a_late_removal", late_removal).nightly(),
         Test::new("file_calls_of_unusual_stores_survive_in_a_simulation", || {
             stores("simulated", &["unnamed", "punched", "cleared", "adjacent"])
@@ -140,6 +141,18 @@ fn stores_in_crash_states() {
     {
         crash_states("stores.py", kind, &[crash], 0);
     }
+}
+
+fn kept() {
+    let project = project("kept.py", "", "");
+    let command = |action| json!(["python3", "-S", "{dir}/kept.py", action]);
+    let test =
+        json!({"write": command("write"), "verify": command("verify"), "crashes": ["kill", "disk-error"]});
+    project.write(
+        "target.yaml",
+        json!({"name": "store", "setup": [{"command": command("setup")}], "test": test}).to_string(),
+    );
+    project.ends_with(0, "run target.yaml --seed 1");
 }
 
 fn late_removal() {

@@ -147,6 +147,13 @@ impl Inodes {
         }
     }
 
+    /// Gives a file of the run the properties that some file had earlier.
+    #[doc(hidden)]
+    pub fn restore(&mut self, key: u64, earlier: Inode) {
+        *self.create(key, Origin::Run, Some(earlier.number), earlier.born) =
+            Inode { key, origin: Origin::Run, has_lost_name: false, ..earlier };
+    }
+
     /// The entry of a new file. Times of birth are coarse, so a removed file may have had the same key.
     pub fn create(&mut self, key: u64, origin: Origin, number: Option<u64>, now: Time) -> &mut Inode {
         let place = self.place(key);

@@ -33,6 +33,6 @@ ready: {port: client}                    # or {http: /health, port: client, cont
 # healed: {command: [NAMEctl, status], contains: in sync}      # checked in addition to `ready` after the faults
 # leader: {command: "NAMEctl -h {address} role", contains: leader}
 # logs: [db/NAME.log]                    # its own log files; stdout and stderr are always kept
-trouble: ["panic: ", "Traceback"]        # log messages that indicate a failure
+trouble: ["panic: "]                     # log messages that only a failure prints
 
 client: {command: [python3, client.py]}  # runs in this folder, in the cluster's network

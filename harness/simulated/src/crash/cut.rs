@@ -58,8 +58,11 @@ impl Cut {
             .filter_map(|entry| if let Entry::File(id) = entry { Some(*id) } else { None });
         let (mut open, mut digest): (BTreeSet<FileId>, _) = (named.collect(), DefaultHasher::new());
         folder.names.hash(&mut digest);
-        folder.names.values().for_each(|entry| folder.files[entry.id()].mode.hash(&mut digest));
+        let present = BTreeSet::from_iter(folder.names.values().map(Entry::id).chain([0]));
         for (index, event) in events.iter().enumerate() {
+            if matches!(event.change, Change::Attributes(id) if present.contains(&id)) {
+                index.hash(&mut digest);
+            }
             let Some(file) = event.file().filter(|file| open.contains(file)) else { continue };
             let image = &mut folder.files[file];
             image.room.forget_holes();
@@ -115,7 +118,11 @@ fn rename(folder: &mut Folder, event: &Event) {
             folder.put(with, one);
             folder.put(&event.name, other);
         }
-        Change::Write { .. } | Change::Resize { .. } | Change::Clear { .. } | Change::Flush(_) => {}
+        Change::Write { .. }
+        | Change::Resize { .. }
+        | Change::Clear { .. }
+        | Change::Attributes(_)
+        | Change::Flush(_) => {}
     }
 }
 

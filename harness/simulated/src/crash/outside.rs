@@ -30,6 +30,10 @@ impl Outside {
     /// The folder in which programs see a file of the machine, unless it is no place for data.
     fn folder(&self, real: &Path) -> Option<PathBuf> {
         let seen = Path::new("/").join(real.strip_prefix(&self.layer).ok()?);
+        // A JVM writes to its `coredump_filter`.
+        if seen.starts_with("/proc") {
+            return None;
+        }
         // Tests often leave a store's default path in /tmp.
         let below =
             ["/tmp", "/var/tmp"].iter().find_map(|folder| seen.strip_prefix(folder).ok()).unwrap_or(&seen);

@@ -221,14 +221,14 @@ pub(super) fn of(tape: &Tape, sector: u64, random: &mut Random) -> Vec<(usize, P
     for point in 0..=events.len() {
         match point.checked_sub(1).map(|last| (last, &events[last].change)) {
             Some((_, Change::Flush(_))) => unflushed.retain(|at| events[*at].durable_from > point),
-            Some((last, _)) => unflushed.push(last),
+            Some((last, _)) => unflushed.extend(events[last].can_be_lost().then_some(last)),
             None => {}
         }
         all.extend(
             at_point(tape, point, &unflushed, sector, random).into_iter().map(|pattern| (point, pattern)),
         );
     }
-    for (at, event) in events.iter().enumerate().filter(|(_, event)| !event.is_flush()) {
+    for (at, event) in events.iter().enumerate().filter(|(_, event)| event.can_be_lost()) {
         let latest = (event.durable_from - 1).min(events.len());
         all.push((latest, Pattern::Before(at)));
         let Some((_, range)) = event.written() else {

@@ -137,7 +137,7 @@ impl Recorder {
     }
 
     fn is_full(&self) -> bool {
-        self.tape.events.len().max(self.tape.attributes.len() / 8) > EVENTS_MAX || self.bytes > BYTES_MAX
+        self.tape.events.len() > EVENTS_MAX || self.bytes > BYTES_MAX
     }
 
     fn push(&mut self, change: Change, name: PathBuf, printed: u64) {
@@ -154,15 +154,12 @@ impl Recorder {
             Change::Clear { file, pages } => self.files[*file].clear(pages.clone()),
             _ => {}
         }
-        let is_flush = matches!(change, Change::Flush(_));
-        self.unflushed.extend((!is_flush).then_some(self.tape.events.len()));
-        self.tape.events.push(Event {
-            change,
-            name,
-            printed,
-            durable_from: if is_flush { 0 } else { NEVER },
-            saved_from: BTreeMap::new(),
-        });
+        let mut event = Event { change, name, printed, durable_from: 0, saved_from: BTreeMap::new() };
+        if event.can_be_lost() {
+            event.durable_from = NEVER;
+            self.unflushed.push(self.tape.events.len());
+        }
+        self.tape.events.push(event);
     }
 
     /// Linux reuses the numbers of removed files, so a folder, or something without contents and with no more than `links` names, counts as new.
@@ -250,7 +247,13 @@ impl Recorder {
                     }
                     about
                 }
-                Begun::Attributes(real) => Some(real.metadata()?),
+                Begun::Attributes(real) => {
+                    let about = real.metadata()?;
+                    if let Some(&id) = self.inodes.get(&(about.dev(), about.ino())) {
+                        self.push(Change::Attributes(id), name, self.printed);
+                    }
+                    Some(about)
+                }
             };
             about.iter().for_each(|about| self.push_attributes(about));
         }
@@ -458,7 +461,7 @@ impl Recorder {
     /// Whether the programs have changed anything.
     pub(super) fn has_changes(&mut self) -> io::Result<bool> {
         self.catch_up(true)?;
-        Ok(self.tape.events.iter().any(|event| !event.is_flush()))
+        Ok(self.tape.events.iter().any(Event::can_be_lost))
     }
 
     /// The sites of the changes so far, without repetitions in a row.

@@ -28,6 +28,8 @@ pub(super) enum Change {
         file: FileId,
         pages: Range<u64>,
     },
+    /// A call that sets the mode, the owner or the times. No crash undoes it; [`Tape::attributes`] has its result.
+    Attributes(FileId),
     Create(Entry),
     Remove,
     Rename {
@@ -93,9 +95,14 @@ impl Event {
         matches!(self.change, Change::Flush(_))
     }
 
+    /// Whether a power loss can undo it.
+    pub fn can_be_lost(&self) -> bool {
+        !matches!(self.change, Change::Flush(_) | Change::Attributes(_))
+    }
+
     /// Whether it changes names or a size. The file system's journal saves such changes in order.
     pub fn is_journaled(&self) -> bool {
-        !matches!(self.change, Change::Write { .. } | Change::Flush(_))
+        self.can_be_lost() && !matches!(self.change, Change::Write { .. })
     }
 
     /// What it has in common with the same step of the program's next transaction, such as `write *.log`.
@@ -103,6 +110,7 @@ impl Event {
         let verb = match self.change {
             Change::Write { .. } => "write",
             Change::Resize { .. } | Change::Clear { .. } => "truncate",
+            Change::Attributes(_) => "setattr",
             Change::Create(_) => "create",
             Change::Remove => "unlink",
             Change::Rename { .. } | Change::Exchange { .. } => "rename",
@@ -122,6 +130,7 @@ impl Event {
             Change::Clear { pages, .. } => {
                 format!("the clearing of {} at {} of {name}", in_bytes(pages.end - pages.start), pages.start)
             }
+            Change::Attributes(_) => format!("the change of the mode, owner or times of {name}"),
             Change::Create(_) => format!("the creation of {name}"),
             Change::Remove => format!("the removal of {name}"),
             Change::Rename { to } => format!("the renaming of {name} to {}", quoted(to)),

@@ -141,6 +141,7 @@ fn stores_in_crash_states() {
     {
         crash_states("stores.py", kind, &[crash], 0);
     }
+    crash_states("stores.py", "hasty", &["kill"], 1);
 }
 
 fn kept() {

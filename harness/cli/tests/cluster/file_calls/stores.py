@@ -72,11 +72,19 @@ def sealed(number):
     os.utime(file, (5, 5))
 
 
+def hasty(number):
+    """The one that is wrong: a file has its name before it has its mode."""
+    file = flushed("new", b"record")
+    os.rename("new", f"r{number}")
+    os.fchmod(file, 0o444)
+
+
 def verify(numbers):
     for number in numbers:
         assert Path(f"r{number}").read_bytes().lstrip(b"\0") == b"record", number
     for file in Path().glob("r*"):
         is_sealed = not file.stat().st_mode & 0o200, file.stat().st_mtime == 5
+        assert kind != "hasty" or is_sealed[0], file
         assert not any(is_sealed) or file.read_bytes() == b"record", file
         assert all(is_sealed) or kind != "sealed" or file.name[1:] not in numbers, file
 

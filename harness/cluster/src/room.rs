@@ -44,6 +44,11 @@ impl Room {
     /// A range is written.
     pub fn write(&mut self, size: u64, range: Range<u64>) {
         self.grow(size, range.start);
+        self.fill(range);
+    }
+
+    /// The holes in a range get blocks.
+    pub fn fill(&mut self, range: Range<u64>) {
         if !range.is_empty() {
             self.holes.remove(whole_pages(range));
         }
@@ -64,11 +69,16 @@ impl Room {
             let freed = inner_pages(range.start..range.end.min(size));
             self.holes.extend(Some(freed).filter(|it| !it.is_empty()));
         } else if mode & FALLOC_FL_KEEP_SIZE != 0 {
-            self.holes.remove(whole_pages(range.clone()));
-            self.reserved.insert(whole_pages(range));
+            self.reserve(range);
         } else {
             self.write(size, range);
         }
+    }
+
+    /// A range that is not empty gets blocks, also beyond the file's end.
+    pub fn reserve(&mut self, range: Range<u64>) {
+        self.fill(range.clone());
+        self.reserved.insert(whole_pages(range));
     }
 
     /// The holes may have been filled unseen, by stores to a mapping or by a power loss that brings data back.

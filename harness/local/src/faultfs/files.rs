@@ -35,6 +35,8 @@ impl Shared {
             }
         }
         data.truncate(done);
+        // A store to a mapping fills a hole, and all that arrives of it at first is this read.
+        lock(&open.state.room).fill(offset..offset + done as u64);
         let stale = lock(&open.state.stale);
         if !stale.is_empty() {
             self.rules.counts.stale_blocks.add(stale.overlay(offset, &mut data));

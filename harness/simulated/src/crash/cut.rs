@@ -49,6 +49,9 @@ impl Cut {
         for new in tape.attributes.iter().take_while(|it| it.from <= self.point) {
             (folder.files[new.file].mode, folder.files[new.file].inode) = (new.mode, new.inode);
         }
+        for (_, file, range) in tape.reservations.iter().take_while(|(from, ..)| *from <= self.point) {
+            folder.files[*file].room.reserve(range.clone());
+        }
         for (_, event) in events.iter().enumerate().filter(|(index, event)| is_journaled(*index, event)) {
             rename(&mut folder, event);
         }

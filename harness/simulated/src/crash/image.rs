@@ -30,7 +30,7 @@ pub(super) struct Image {
     /// Its permissions, and what the simulation knows of it. A crash leaves these as they are at its moment.
     pub mode: u32,
     pub inode: Option<Inode>,
-    /// Where `setup` has left it holes or reserved space.
+    /// Its reserved space, and the holes that `setup` has left if it is unchanged since.
     pub room: Room,
     /// By offset. Holes have none, and bytes beyond the size are zero.
     pages: BTreeMap<u64, Arc<[u8; PAGE]>>,

@@ -81,8 +81,8 @@ pub(crate) struct Recorder {
     begun: Option<(Begun, PathBuf)>,
     /// The entries of the tape's `attributes` that lack what the simulation knows of their file, each with its key there.
     incomplete: Vec<(usize, u64)>,
-    /// The folders in which the last call has changed a name.
-    changed_folders: Vec<PathBuf>,
+    /// The files whose names the last call has changed, and their folders.
+    restamped: Vec<PathBuf>,
     /// By thread.
     flushes: BTreeMap<u32, Flush>,
     /// The indexes of the events that are not durable.
@@ -115,7 +115,7 @@ impl Recorder {
             inodes,
             mapped: BTreeMap::new(),
             begun: None,
-            changed_folders: Vec::new(),
+            restamped: Vec::new(),
             incomplete: Vec::new(),
             flushes: BTreeMap::new(),
             unflushed: Vec::new(),
@@ -257,8 +257,8 @@ impl Recorder {
             };
             about.iter().for_each(|about| self.push_attributes(about));
         }
-        for folder in std::mem::take(&mut self.changed_folders) {
-            folder.symlink_metadata().iter().for_each(|about| self.push_attributes(about));
+        for path in std::mem::take(&mut self.restamped) {
+            path.symlink_metadata().iter().for_each(|about| self.push_attributes(about));
         }
         let printed = self.output.as_ref().map_or(Ok(0), |file| file.metadata().map(|about| about.len()))?;
         if std::mem::replace(&mut self.printed, printed) < printed {
@@ -353,6 +353,13 @@ impl Recorder {
         Ok(())
     }
 
+    /// Space is about to be reserved for a range of a file, which may grow.
+    pub fn reserves(&mut self, file: &Arc<File>, path: &Path, range: Range<u64>) -> io::Result<()> {
+        let id = self.id(&file.metadata()?, 0);
+        self.tape.reservations.push((self.tape.events.len(), id, range));
+        self.changes(file, path, 0..0)
+    }
+
     /// A range of a file is about to be cleared by `fallocate`.
     pub fn clears(&mut self, file: &Arc<File>, path: &Path, range: Range<u64>) -> io::Result<()> {
         let id = self.id(&file.metadata()?, 0);
@@ -378,17 +385,19 @@ impl Recorder {
 
     /// Something is about to get this name.
     pub fn creates(&mut self, path: &Path) {
-        self.changed_folders.extend(path.parent().map(Path::to_owned));
+        self.restamped.extend(path.parent().map(Path::to_owned));
         self.begun = Some((Begun::Create, self.relative(path)));
     }
 
-    pub fn removed(&mut self, path: &Path) {
-        self.changed_folders.extend(path.parent().map(Path::to_owned));
+    /// What had this name is now kept `aside`.
+    pub fn removed(&mut self, path: &Path, aside: &Path) {
+        self.restamped.extend(path.parent().into_iter().chain([aside]).map(Path::to_owned));
         self.push(Change::Remove, self.relative(path), self.printed);
     }
 
     pub fn renamed(&mut self, from: &Path, to: &Path, exchanges: bool) {
-        self.changed_folders.extend([from, to].into_iter().filter_map(Path::parent).map(Path::to_owned));
+        self.restamped
+            .extend([from, to].into_iter().flat_map(|path| path.ancestors().take(2)).map(Path::to_owned));
         let to = self.relative(to);
         let change = if exchanges { Change::Exchange { with: to } } else { Change::Rename { to } };
         self.push(change, self.relative(from), self.printed);

@@ -199,6 +199,8 @@ pub(super) struct Tape {
     pub base: Folder,
     pub events: Vec<Event>,
     pub attributes: Vec<Attributes>,
+    /// The ranges that `fallocate` has reserved, each with its point. No crash takes them back.
+    pub reservations: Vec<(usize, FileId, Range<u64>)>,
     /// What the command has printed.
     pub output: Vec<u8>,
     /// For each call that has printed: its point, and the length of the output after it.

@@ -219,11 +219,13 @@ impl NodeDisk {
         if self.files.len() < UNFLUSHED_FILES_MAX {
             return;
         }
-        self.files.retain(|file| !file.undo.is_empty() || file.shadow.is_some());
-        let unmapped = self.files.iter().position(|file| file.shadow.is_none());
+        let is_plain = |file: &AtRisk| file.shadow.is_none() && file.room.is_plain();
+        self.files.retain(|file| !file.undo.is_empty() || !is_plain(file));
         if self.files.len() >= UNFLUSHED_FILES_MAX {
-            self.files.remove(unmapped.unwrap_or(0));
-            self.saved_early += 1;
+            let unmapped = || self.files.iter().position(|file| file.shadow.is_none());
+            let dropped =
+                self.files.remove(self.files.iter().position(is_plain).or_else(unmapped).unwrap_or(0));
+            self.saved_early += u64::from(!dropped.undo.is_empty() || dropped.shadow.is_some());
         }
     }
 
@@ -312,6 +314,7 @@ impl NodeDisk {
             }
             self.record(|recorder| match clears {
                 true => recorder.clears(&file, &path, touched.offset..end),
+                false if allocates => recorder.reserves(&file, &path, touched.offset..end),
                 false => recorder.changes(&file, &path, 0..0),
             })?;
         }
@@ -326,8 +329,11 @@ impl NodeDisk {
     /// A file that is opened is emptied, if there is one.
     fn empty(&mut self, path: &Path, now: Instant) -> io::Result<i64> {
         let Ok(metadata) = path.metadata() else { return Ok(0) };
-        if self.name(path).is_none() || !metadata.is_file() || metadata.len() == 0 {
+        if self.name(path).is_none() || !metadata.is_file() {
             return Ok(0);
+        }
+        if metadata.len() == 0 {
+            return self.change_attributes(path).map(|()| 0);
         }
         let decision = self.decide(DiskCall::Truncate, path, 0, false, now);
         if decision.refuse.is_none() {
@@ -366,7 +372,7 @@ impl NodeDisk {
             return Ok(answer(&decision));
         }
         let aside = self.names.put_aside(path)?;
-        self.recorder.iter_mut().for_each(|recorder| recorder.removed(path));
+        self.recorder.iter_mut().for_each(|recorder| recorder.removed(path, &aside));
         self.names.push(Change::Removed { path: path.to_owned(), aside }, now);
         Ok(answer(&decision) | DONE)
     }
@@ -589,7 +595,7 @@ impl NodeDisk {
             (torn, journal_end(self.names.times().chain(resizes).collect(), now, &mut random))
         });
         for mut file in std::mem::take(&mut self.files) {
-            if !file.undo.is_empty() {
+            if !file.undo.is_empty() || file.shadow.is_some() {
                 file.room.forget_holes();
             }
             let unflushed = FileLoss::unflushed(&file.undo, now);

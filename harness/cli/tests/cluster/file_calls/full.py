@@ -6,6 +6,7 @@ With the argument `fill` it fills the disk itself.
 import contextlib
 import ctypes
 import errno
+import mmap
 import os
 import sys
 import time
@@ -14,6 +15,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 SIZE = 65536
 DATA = b"x" * SIZE
 KEEP_SIZE, PUNCH_HOLE = 1, 2
+MAPPINGS = []
 
 
 def allocate(file, mode, size):
@@ -47,6 +49,12 @@ def punch(file):
     allocate(file, KEEP_SIZE | PUNCH_HOLE, SIZE)
 
 
+def store(file):
+    extend(file)
+    MAPPINGS.append(mmap.mmap(file, 0))
+    MAPPINGS[0][SIZE] = 1
+
+
 # What is done to a written file before the disk is full, and afterwards.
 CASES = {
     "append": (nothing, append),
@@ -55,6 +63,7 @@ CASES = {
     "extend": (nothing, extend),
     "write into a hole": (extend, append),
     "write into a punched hole": (punch, lambda file: os.pwrite(file, DATA, 0)),
+    "write into a mapped page": (store, append),
     "reserve": (nothing, reserve),
     "reserve a hole": (extend, lambda file: allocate(file, 0, 4 * SIZE)),
     "append to reserved": (reserve, append),
@@ -84,7 +93,11 @@ def wait_until_full(file):
 files = {name: written(name) for name in [*CASES, "filler"]}
 for name, (prepare, _) in CASES.items():
     prepare(files[name])
-LIBC.syncfs(files["filler"])
+# More files than a disk keeps unflushed.
+for number in range(4200):
+    other = os.open(f"other{number}", os.O_WRONLY | os.O_CREAT)
+    os.ftruncate(other, 0)
+    os.close(other)
 os.close(os.open("done", os.O_CREAT))
 for name, (_, call) in CASES.items():
     (fill if sys.argv[1:] == ["fill"] else wait_until_full)(files["filler"])

@@ -7,15 +7,21 @@ import ctypes
 import os
 import stat
 import sys
+import time
 from pathlib import Path
+
+
+def reserved(name):
+    file = os.open(name, os.O_RDWR | os.O_CREAT)
+    assert not ctypes.CDLL(None).fallocate(
+        file, 1, ctypes.c_long(0), ctypes.c_long(65536)
+    )
+
 
 action = sys.argv[1]
 if action == "setup":
     os.mkfifo("pipe")
-    file = os.open("log", os.O_RDWR | os.O_CREAT)
-    assert not ctypes.CDLL(None).fallocate(
-        file, 1, ctypes.c_long(0), ctypes.c_long(65536)
-    )
+    reserved("log")
     os.chown("log", 1234, 1234)
     os.mkdir("folder")
     os.symlink("log", "link")
@@ -23,6 +29,14 @@ if action == "setup":
 elif action == "write":
     os.utime("link", (5, 5), follow_symlinks=False)
     os.utime("folder", (5, 5))
+    reserved("second")
+    Path("stamp").touch()
+    time.sleep(1)
+    Path("data").write_text("x")
+    time.sleep(1)
+    Path("stamp").write_text("")
+    time.sleep(1)
+    os.rename("data", "moved")
     file = os.open("log", os.O_WRONLY | os.O_APPEND)
     for number in range(2):
         # The space is reserved, so the write is whole.
@@ -36,5 +50,9 @@ else:
     assert stat.S_ISFIFO(os.stat("pipe").st_mode) and os.stat("log").st_uid == 1234
     assert os.stat("folder").st_ino == int(Path("number").read_text())
     if count:
+        moved = os.stat("moved")
+        assert moved.st_mtime < os.stat("stamp").st_mtime < moved.st_ctime
+        assert os.stat("second").st_size % 100 == 0
+        os.write(os.open("second", os.O_WRONLY | os.O_APPEND), b"x" * 100)
         assert os.lstat("link").st_mtime == 5
         assert (os.stat("folder").st_mtime == 5) != Path("folder/new").exists()

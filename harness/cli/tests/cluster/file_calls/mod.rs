@@ -13,13 +13,14 @@ use crate::scripted::Scripted;
 const IDLE: &str = "{at: 10ms, for: 900ms, fault: slow-disk}";
 
 /// What `full.py` prints on ext4.
-const FULL: [&str; 12] = [
+const FULL: [&str; 13] = [
     "append: ENOSPC",
     "overwrite: 65536",
     "overwrite and append: 65536",
     "extend: None",
     "write into a hole: ENOSPC",
     "write into a punched hole: ENOSPC",
+    "write into a mapped page: 4096",
     "reserve: ENOSPC",
     "reserve a hole: ENOSPC",
     "append to reserved: 4096",
@@ -147,8 +148,7 @@ fn stores_in_crash_states() {
 fn kept() {
     let project = project("kept.py", "", "");
     let command = |action| json!(["python3", "-S", "{dir}/kept.py", action]);
-    let test =
-        json!({"write": command("write"), "verify": command("verify"), "crashes": ["kill", "disk-error"]});
+    let test = json!({"write": command("write"), "verify": command("verify"), "crashes": ["kill", "second-crash", "disk-error"]});
     project.write(
         "target.yaml",
         json!({"name": "store", "setup": [{"command": command("setup")}], "test": test}).to_string(),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, Metadata};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -90,6 +90,8 @@ pub(crate) struct Recorder {
     /// The numbers of the pages that a failed flush has given up. Linux marks them as clean, so no flush saves one before it is
     /// written again.
     dropped: BTreeSet<(FileId, u64)>,
+    /// The indexes of the events that are stores to a mapping.
+    stores: BTreeSet<usize>,
     bytes: u64,
     /// The command's standard output, and its length at the latest call and at the latest search for stores.
     pub(super) output: Option<File>,
@@ -120,6 +122,7 @@ impl Recorder {
             flushes: BTreeMap::new(),
             unflushed: Vec::new(),
             dropped: BTreeSet::new(),
+            stores: BTreeSet::new(),
             bytes: 0,
             output: None,
             printed: 0,
@@ -287,6 +290,7 @@ impl Recorder {
         }
         if self.tape.events.len() > first {
             self.tape.has_stores = true;
+            self.stores.extend(first..self.tape.events.len());
             self.tape.unreal.extend(unsearched_from.unwrap_or(first + 1)..self.tape.events.len());
         }
         self.printed_when_searched = self.printed;
@@ -335,11 +339,11 @@ impl Recorder {
         self.tape.short_write = Some(bytes);
     }
 
-    /// The flush of a range of a file is refused. A mapped file keeps its pages, because a program that stores the same bytes again is not seen.
+    /// The flush of a range of a file is refused. Stores to a mapping are kept, because a program that stores the same bytes again is not seen.
     pub fn flush_fails(&mut self, about: &Metadata, range: Range<u64>) {
-        let own = self.inodes.get(&(about.dev(), about.ino())).filter(|id| !self.mapped.contains_key(id));
-        let pages = whole_pages(range);
-        let writes = self.unflushed.iter().filter_map(|at| self.tape.events[*at].written());
+        let (own, pages) = (self.inodes.get(&(about.dev(), about.ino())), whole_pages(range));
+        let calls = self.unflushed.iter().filter(|at| !self.stores.contains(at));
+        let writes = calls.filter_map(|at| self.tape.events[*at].written());
         for (file, written) in writes.filter(|(file, _)| Some(file) == own && about.is_file()) {
             let parts = by_page(written).filter(|part| pages.contains(&part.start));
             self.dropped.extend(parts.map(|part| (file, part.start / PAGE as u64)));
@@ -367,13 +371,9 @@ impl Recorder {
         Ok(())
     }
 
-    /// The mode or the times of what `file` leads to are about to change. `path` is its name.
-    pub fn changes_attributes(&mut self, file: &Path, path: &Path) -> io::Result<()> {
-        // The harness has followed all links but those to descriptors.
-        let flags = libc::O_PATH | if file == path { libc::O_NOFOLLOW } else { 0 };
-        let real = File::options().read(true).custom_flags(flags).open(file)?;
-        self.begun = Some((Begun::Attributes(real), self.relative(path)));
-        Ok(())
+    /// The mode, the owner or the times of a file are about to change.
+    pub fn changes_attributes(&mut self, file: File, path: &Path) {
+        self.begun = Some((Begun::Attributes(file), self.relative(path)));
     }
 
     /// Programs can now write to a file through memory.

@@ -26,7 +26,7 @@ use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
 use super::program::Caller;
 use crate::crash::Recorder;
-use found::{Found, behind};
+use found::Found;
 
 /// Data older than this is durable: kernels write it back by then.
 const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
@@ -146,13 +146,11 @@ impl NodeDisk {
 
     /// The mode or the times of a file are about to change.
     pub fn change_attributes(&mut self, file: &Path) -> io::Result<()> {
-        let real = behind(file);
-        if self.name(&real).is_none() && !self.names.is_aside(&real) {
+        if self.recorder.is_none() {
             return Ok(());
         }
-        self.record(|recorder| {
-            recorder.catch_up(false).and_then(|()| recorder.changes_attributes(file, &real))
-        })
+        let Some((real, Found { path, .. })) = self.at_path(file)? else { return Ok(()) };
+        self.record(|recorder| recorder.catch_up(false).map(|()| recorder.changes_attributes(real, &path)))
     }
 
     fn record(&mut self, tell: impl FnOnce(&mut Recorder) -> io::Result<()>) -> io::Result<()> {

@@ -366,8 +366,7 @@ impl<'a> Crashes<'a> {
             self.properties.warn(format!("{UNTESTED}a crash after a disk error, before `write` can repair its files; add `kill` or `power-loss` to `crashes`"));
         }
         if coverage.has_stores {
-            self.properties
-                .warn(format!("{UNTESTED}{STORES}; nor whether a failed flush of that file loses its pages"));
+            self.properties.warn(format!("{UNTESTED}{STORES}; nor whether a failed flush loses them"));
         }
         if self.may_lose.is_some_and(|may| may.within.is_some()) {
             self.properties.warn(format!("{UNTESTED}the age in `may_lose`, because crash states have no time; `verify` decides what may be lost"));

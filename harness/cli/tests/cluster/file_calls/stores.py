@@ -1,4 +1,4 @@
-"""Stores that are correct on Linux by unusual means.
+"""Stores that are correct on Linux by unusual means, and two that are not.
 
 usage: stores.py KIND write|verify|serve
 """
@@ -73,10 +73,21 @@ def sealed(number):
 
 
 def hasty(number):
-    """The one that is wrong: a file has its name before it has its mode."""
+    """Wrong: a file has its name before it has its mode."""
     file = flushed("new", b"record")
     os.rename("new", f"r{number}")
     os.fchmod(file, 0o444)
+
+
+def retrying(number):
+    """Wrong too: it repeats a failed flush. The unused mapping must not hide that."""
+    file = flushed(f"r{number}", b"unused")
+    MAPPINGS.append(mmap.mmap(file, 0))
+    os.pwrite(file, b"record", 0)
+    try:
+        os.fsync(file)
+    except OSError:
+        os.fsync(file)
 
 
 def verify(numbers):

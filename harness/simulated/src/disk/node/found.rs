@@ -1,10 +1,10 @@
 //! Finds the file of a node's data folder that a descriptor, a mapping or a path stands for, even if it has lost its name.
 
 use std::ffi::OsStr;
-use std::fs::Metadata;
+use std::fs::{File, Metadata};
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use super::NodeDisk;
@@ -37,6 +37,13 @@ impl NodeDisk {
         }
         let metadata = link.metadata()?;
         Ok(self.found(link, real, metadata))
+    }
+
+    /// The same for a path without links, or a descriptor in `/proc`. The result includes a handle that outlives either.
+    pub(super) fn at_path(&self, file: &Path) -> io::Result<Option<(File, Found)>> {
+        let flags = libc::O_PATH | if is_descriptor(file) { 0 } else { libc::O_NOFOLLOW };
+        let handle = File::options().read(true).custom_flags(flags).open(file)?;
+        Ok(self.found(file.to_owned(), behind(file), handle.metadata()?).map(|found| (handle, found)))
     }
 
     /// Crash states concern a removed file only while it can come back, or has another name. Faults hit it as long as it is open.
@@ -91,6 +98,6 @@ fn is_descriptor(path: &Path) -> bool {
 }
 
 /// Where a file is or was, which may be given as a descriptor in `/proc`.
-pub(super) fn behind(file: &Path) -> PathBuf {
+fn behind(file: &Path) -> PathBuf {
     is_descriptor(file).then(|| file.read_link().ok()).flatten().map_or_else(|| file.to_owned(), undeleted)
 }

@@ -18,12 +18,14 @@ pub struct Room {
     holes: RangeSet<u64>,
     /// What `fallocate` has reserved beyond the file's end.
     reserved: RangeSet<u64>,
+    /// What truncations have taken of that, and a power loss may bring back.
+    freed: RangeSet<u64>,
 }
 
 impl Room {
     /// Whether the size says everything.
     pub fn is_plain(&self) -> bool {
-        self.holes.is_empty() && self.reserved.is_empty()
+        self.holes.is_empty() && self.reserved.is_empty() && self.freed.is_empty()
     }
 
     /// How many bytes at the start of a range need no new block. The rest of the last block is not offered to an append:
@@ -59,7 +61,7 @@ impl Room {
         self.grow(size, wanted);
         if wanted <= size {
             self.holes.remove(wanted.next_multiple_of(BLOCK)..u64::MAX);
-            self.reserved.clear();
+            self.freed.extend(std::mem::take(&mut self.reserved));
         }
     }
 
@@ -81,7 +83,13 @@ impl Room {
         self.reserved.insert(whole_pages(range));
     }
 
-    /// The holes may have been filled unseen, by stores to a mapping or by a power loss that brings data back.
+    /// Changes of the file may have been undone. It gets every block that it may have then.
+    pub fn lose_power(&mut self) {
+        self.forget_holes();
+        self.reserved.extend(std::mem::take(&mut self.freed));
+    }
+
+    /// The holes may have been filled unseen, as by stores to a mapping.
     pub fn forget_holes(&mut self) {
         self.holes.clear();
     }

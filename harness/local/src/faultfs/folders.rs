@@ -51,11 +51,9 @@ impl Shared {
             Some(file) => {
                 self.give(&path, creator)?;
                 file.set_permissions(Permissions::from_mode(creator.mode & 0o7777))?;
-                journal.push(Change::Appeared {
-                    place: place.clone(),
-                    ino: self.number_of(&file.metadata()?),
-                    is_link: false,
-                });
+                let ino = self.number_of(&file.metadata()?);
+                self.tree_mut().renew(ino);
+                journal.push(Change::Appeared { place: place.clone(), ino, is_link: false });
                 file
             }
             None => options.open(&path)?,
@@ -115,6 +113,9 @@ impl Shared {
         let metadata = path.symlink_metadata()?;
         let ino = self.number_of(&metadata);
         let is_link = !metadata.is_dir() && metadata.nlink() > 1;
+        if !is_link {
+            self.tree_mut().renew(ino);
+        }
         journal.push(Change::Appeared { place: place.clone(), ino, is_link });
         self.tree_mut().learn(place, ino, metadata.is_dir());
         Ok(metadata)

@@ -76,7 +76,7 @@ impl Shared {
                     None => undo.lose(None)?,
                 }
             };
-            lock(&state.room).forget_holes();
+            lock(&state.room).lose_power();
             let mut stale = lock(&state.stale);
             if !stale.is_empty() {
                 stale.clear();

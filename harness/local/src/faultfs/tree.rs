@@ -15,6 +15,7 @@ use squall_cluster::internal::Room;
 use super::anchor::Anchor;
 use super::journal::Place;
 use super::reads::StaleBlocks;
+use super::state::lock;
 
 /// The number of the root, by FUSE's convention.
 pub(super) const ROOT: u64 = 1;
@@ -100,6 +101,13 @@ impl Tree {
         Ok(self.path(place.folder)?.join(&place.name))
     }
 
+    /// Something new has this number, which a file that is gone may have had.
+    pub fn renew(&mut self, ino: u64) {
+        if self.nodes.get(&ino).is_some_and(|node| node.lookups == 0) {
+            self.nodes.remove(&ino);
+        }
+    }
+
     /// The kernel has learnt of a file by this name.
     pub fn learn(&mut self, place: Place, ino: u64, folder: bool) -> Arc<FileState> {
         let node = self.nodes.entry(ino).or_insert_with(|| Node::new(ino, folder));
@@ -113,12 +121,12 @@ impl Tree {
     }
 
     /// The kernel has forgotten so many of the times it learnt of a file. Folders are kept: the journal may
-    /// name them.
+    /// name them. So are files with holes or reserved space, which a power loss may bring back.
     pub fn forget(&mut self, ino: u64, times: u64) {
         if let Some(node) = self.nodes.get_mut(&ino) {
             node.lookups = node.lookups.saturating_sub(times);
             node.nameless.take_if(|_| node.lookups == 0);
-            if node.lookups == 0 && !node.folder {
+            if node.lookups == 0 && !node.folder && lock(&node.state.room).is_plain() {
                 self.nodes.remove(&ino);
             }
         }

@@ -17,6 +17,7 @@ pub fn all() -> Vec<Case> {
         Case { name: "refused_writes_have_no_effect", test: refused_write },
         Case { name: "a_share_of_calls_is_refused", test: share },
         Case { name: "a_full_disk_takes_nothing_new", test: full },
+        Case { name: "a_power_loss_brings_reserved_space_back", test: reserved },
         Case { name: "slow_syncs_are_slow_and_nothing_else_is", test: slow },
         Case { name: "throughput_is_bounded", test: throughput },
         Case { name: "stale_blocks_read_as_they_were", test: stale },
@@ -123,6 +124,24 @@ fn full(stage: &Stage) {
     assert_eq!(stage.counters().no_space_errors, 5);
     stage.faults(&[]);
     stage.write("g", b"room again");
+}
+
+fn reserved(stage: &Stage) {
+    let open = |name| OpenOptions::new().append(true).open(stage.path(name)).unwrap();
+    for name in ["cut", "removed"] {
+        stage.write(name, b"old");
+        nix::fcntl::fallocate(open(name), nix::fcntl::FallocateFlags::FALLOC_FL_KEEP_SIZE, 0, 65536).unwrap();
+        stage.sync(name);
+    }
+    open("cut").set_len(0).unwrap();
+    fs::remove_file(stage.path("removed")).unwrap();
+    // The kernel forgets the removed file in the background.
+    std::thread::sleep(Duration::from_millis(100));
+    stage.cut_power();
+    stage.faults(&[DiskFault::Full]);
+    for name in ["cut", "removed"] {
+        open(name).write_all_at(&[1; 8192], 3).expect(name);
+    }
 }
 
 fn slow(stage: &Stage) {

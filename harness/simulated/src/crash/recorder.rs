@@ -357,11 +357,11 @@ impl Recorder {
         Ok(())
     }
 
-    /// Space is about to be reserved for a range of a file, which may grow.
-    pub fn reserves(&mut self, file: &Arc<File>, path: &Path, range: Range<u64>) -> io::Result<()> {
-        let id = self.id(&file.metadata()?, 0);
-        self.tape.reservations.push((self.tape.events.len(), id, range));
-        self.changes(file, path, 0..0)
+    /// The call that has just begun reserves space for a range of its file.
+    pub fn reserves(&mut self, range: Range<u64>) {
+        if let Some((Begun::Change(id, ..) | Begun::Clear(id, ..), _)) = self.begun {
+            self.tape.reservations.push((self.tape.events.len(), id, range));
+        }
     }
 
     /// A range of a file is about to be cleared by `fallocate`.
@@ -470,7 +470,7 @@ impl Recorder {
     /// Whether the programs have changed anything.
     pub(super) fn has_changes(&mut self) -> io::Result<bool> {
         self.catch_up(true)?;
-        Ok(self.tape.events.iter().any(Event::can_be_lost))
+        Ok(self.tape.events.iter().any(|event| !event.is_flush()))
     }
 
     /// The sites of the changes so far, without repetitions in a row.

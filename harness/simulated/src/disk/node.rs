@@ -312,9 +312,11 @@ impl NodeDisk {
             }
             self.record(|recorder| match clears {
                 true => recorder.clears(&file, &path, touched.offset..end),
-                false if allocates => recorder.reserves(&file, &path, touched.offset..end),
                 false => recorder.changes(&file, &path, 0..0),
             })?;
+            if allocates && mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
+                self.recorder.iter_mut().for_each(|recorder| recorder.reserves(touched.offset..end));
+            }
         }
         Ok(answer(&decision))
     }
@@ -594,7 +596,7 @@ impl NodeDisk {
         });
         for mut file in std::mem::take(&mut self.files) {
             if !file.undo.is_empty() || file.shadow.is_some() {
-                file.room.forget_holes();
+                file.room.lose_power();
             }
             let unflushed = FileLoss::unflushed(&file.undo, now);
             let lost = match torn {

@@ -10,18 +10,20 @@ import sys
 import time
 from pathlib import Path
 
+KEEP_SIZE, ZERO_RANGE = 1, 16
 
-def reserved(name):
+
+def reserved(name, mode):
     file = os.open(name, os.O_RDWR | os.O_CREAT)
     assert not ctypes.CDLL(None).fallocate(
-        file, 1, ctypes.c_long(0), ctypes.c_long(65536)
+        file, mode, ctypes.c_long(0), ctypes.c_long(65536)
     )
 
 
 action = sys.argv[1]
 if action == "setup":
     os.mkfifo("pipe")
-    reserved("log")
+    reserved("log", KEEP_SIZE)
     os.chown("log", 1234, 1234)
     os.mkdir("folder")
     os.symlink("log", "link")
@@ -29,7 +31,7 @@ if action == "setup":
 elif action == "write":
     os.utime("link", (5, 5), follow_symlinks=False)
     os.utime("folder", (5, 5))
-    reserved("second")
+    reserved("second", KEEP_SIZE | ZERO_RANGE)
     Path("stamp").touch()
     time.sleep(1)
     Path("data").write_text("x")

@@ -143,6 +143,7 @@ fn stores_in_crash_states() {
         crash_states("stores.py", kind, &[crash], 0);
     }
     crash_states("stores.py", "hasty", &["kill"], 1);
+    crash_states("stores.py", "unsealing", &["kill", "second-crash"], 1);
     crash_states("stores.py", "retrying", &["disk-error", "power-loss"], 1);
 }
 

@@ -1,4 +1,4 @@
-"""Stores that are correct on Linux by unusual means, and two that are not.
+"""Stores that are correct on Linux by unusual means, and some that are not.
 
 usage: stores.py KIND write|verify|serve
 """
@@ -90,12 +90,20 @@ def retrying(number):
         os.fsync(file)
 
 
+def unsealing(number):
+    """Wrong too: its `verify` leaves modes that it does not accept."""
+    sealed(number)
+
+
 def verify(numbers):
     for number in numbers:
         assert Path(f"r{number}").read_bytes().lstrip(b"\0") == b"record", number
     for file in Path().glob("r*"):
         is_sealed = not file.stat().st_mode & 0o200, file.stat().st_mtime == 5
         assert kind != "hasty" or is_sealed[0], file
+        if kind == "unsealing" and file.name[1:] in numbers:
+            assert is_sealed[0], file
+            file.chmod(0o644)
         assert not any(is_sealed) or file.read_bytes() == b"record", file
         assert all(is_sealed) or kind != "sealed" or file.name[1:] not in numbers, file
 

@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use squall_cluster::DiskCounters;
 use squall_engine::inside::logs;
 
-use super::log_files::ERASED;
+use super::log_files::{ERASED, is_same_file};
 
 /// The most bytes of a log that one look reads.
 const READ_MAX: u64 = 16 << 20;
@@ -69,6 +69,8 @@ struct Logs {
 
 #[derive(Debug, Default)]
 struct Tail {
+    /// The file of the latest look, whose last lines can still be read after a rotation.
+    file: Option<File>,
     offset: u64,
     before_offset: Vec<u8>,
     /// The digests of the wanted lines with their offsets.
@@ -117,6 +119,8 @@ impl Tails {
             };
             let is_on_disk = path.is_symlink();
             let tail = tails.entry(path).or_insert(Tail { is_on_disk, ..Tail::default() });
+            let rest = tail.rest_of_former(&file, look)?;
+            lines.extend(rest.into_iter().map(|text| Line { file: name.clone(), text, may_be_old: false }));
             let may_be_old = (tail.follow_rewriting(&mut file, look)? || tail.offset == 0)
                 && first_line(&mut file)?
                     .is_some_and(|line| *beginnings.entry(line).or_insert(name.clone()) != name);
@@ -129,6 +133,7 @@ impl Tails {
                 };
                 lines.push(Line { file, text, may_be_old });
             }
+            tail.file = is_on_disk.then_some(file);
         }
         Ok(lines)
     }
@@ -155,10 +160,29 @@ fn first_line(file: &mut File) -> io::Result<Option<u64>> {
 }
 
 impl Tail {
+    /// The lines that the log gained before a running program replaced it with `file`.
+    fn rest_of_former(&mut self, file: &File, look: &Look<'_>) -> io::Result<Vec<String>> {
+        let former = self.file.take().filter(|former| look.has_stayed_up && !is_same_file(former, file));
+        let Some(mut former) = former else { return Ok(Vec::new()) };
+        if !self.is_continued_by(&mut former)? {
+            return Ok(Vec::new());
+        }
+        Ok(self
+            .read(&mut former, look)?
+            .into_iter()
+            .filter(|(_, is_back)| !is_back)
+            .map(|(text, _)| text)
+            .collect())
+    }
+
+    fn is_continued_by(&self, file: &mut File) -> io::Result<bool> {
+        let known = self.before_offset.len() as u64;
+        Ok(read_from(file, self.offset - known, known)? == self.before_offset)
+    }
+
     /// Finds the place again if the file does not continue what was read. Returns whether it had to.
     fn follow_rewriting(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<bool> {
-        let known = self.before_offset.len() as u64;
-        if read_from(file, self.offset - known, known)? == self.before_offset {
+        if self.is_continued_by(file)? {
             return Ok(false);
         }
         self.version += 1;

@@ -47,6 +47,7 @@ impl Part {
             host,
             d.logs.iter().map(|log| host.data_dir().join(log.render(&values))).collect(),
             names,
+            &deployment.recorder,
         )?;
         for program in first {
             deployment.nodes[node].start(&program).await?;

@@ -135,10 +135,15 @@ fn missing_logs(deployment: &Deployment) -> Vec<Note> {
         }
     }
     let warning = |(path, _): (String, bool)| {
+        let hint = if path.contains('*') {
+            ", which takes no patterns and finds rotated files by itself"
+        } else {
+            ""
+        };
         warning(
             None,
             format!(
-                "no node has written the log `{path}` below its data directory; if one should, correct `logs`"
+                "no node has written the log `{path}` below its data directory; if one should, correct `logs`{hint}"
             ),
         )
     };

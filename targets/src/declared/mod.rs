@@ -42,6 +42,7 @@ mod system;
 mod target;
 mod template;
 mod trouble;
+mod written_properties;
 
 pub use definition::{
     Bootstrap, ClientOf, CommandOf, Definition, ListOf, Members, Membership, On, ProbeOf, ProgramOf,

@@ -16,6 +16,7 @@ use squall_history::{Event, Value};
 use super::backlog::{Backlog, Prospect, TOO_EARLY, still_draining};
 use super::clients::Clients;
 use super::part::Part;
+use super::written_properties;
 use crate::external::{self, ExternalClient, Program, Question, Reply};
 
 /// The timeout of a request that does not reach the system.
@@ -278,6 +279,7 @@ impl OwnWorkload for Part {
                 }
             }
         }
+        let mut is_complete = is_settled;
         for name in &declared.r#final {
             on.set_awaited(Some(format!("the final check `{name}`")));
             let answer = match is_settled {
@@ -290,6 +292,7 @@ impl OwnWorkload for Part {
                 ));
             }
             let error = answer.err();
+            is_complete &= error.is_none();
             properties.record(
                 "final",
                 name,
@@ -297,6 +300,10 @@ impl OwnWorkload for Part {
                 &error.unwrap_or_default(),
                 &[],
             );
+        }
+        if is_complete {
+            let client = self.launch(on.via().layout).spec;
+            properties.warn_of_unevaluated(written_properties::of_command(&client.argv, &client.cwd));
         }
         Ok(())
     }

@@ -134,6 +134,16 @@ impl Properties {
         self.tell(property.note(None, format!("{kind} `{name}` failed")));
     }
 
+    /// Warns of each property in the client's source that has no result. `written` has the file of each name.
+    pub fn warn_of_unevaluated(&self, mut written: BTreeMap<String, String>) {
+        locked(&self.counts).keys().for_each(|(_, name)| drop(written.remove(name)));
+        for (name, file) in written {
+            self.warn(format!(
+                "the property `{name}` was never evaluated; check the conditions around it in {file}"
+            ));
+        }
+    }
+
     pub fn warn(&self, text: String) {
         self.tell(warning(None, text));
     }

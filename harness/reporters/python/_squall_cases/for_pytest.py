@@ -9,7 +9,7 @@ from contextlib import suppress
 from functools import wraps
 from typing import Any
 
-from . import STARTED, lines
+from . import STARTED, bodies, lines
 
 VERSIONS = range(6, 10)
 
@@ -83,11 +83,15 @@ class Plugin:
         outcome = yield
         if not outcome.excinfo:
             with suppress(Exception):
-                self.record(
-                    item.nodeid,
-                    outcome.get_result(),
-                    call.excinfo.value if call.excinfo else None,
-                )
+                name, report = item.nodeid, outcome.get_result()
+                has_passed = report.when == "call" and report.passed
+                unrun = has_passed and bodies.never_ran(getattr(item, "instance", None))
+                if unrun:
+                    start = self.starts.get(name, STARTED)
+                    lines.write("pytest", name, start, "failed", unrun)
+                else:
+                    error = call.excinfo.value if call.excinfo else None
+                    self.record(name, report, error)
 
     def record(self, name: str, report: Any, error: BaseException | None) -> None:
         start = self.starts.get(name, STARTED)

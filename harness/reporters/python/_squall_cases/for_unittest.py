@@ -10,7 +10,7 @@ from contextlib import ExitStack, suppress
 from functools import wraps
 from typing import Any
 
-from . import STARTED, lines
+from . import STARTED, bodies, lines
 
 OUTCOMES = {
     "addSuccess": "passed",
@@ -59,10 +59,14 @@ class Listener:
             if details[1] is None:
                 return
             test, details = details[0], details[1:]
-        error, output = None, ""
-        if method == "addUnexpectedSuccess":
+        error: BaseException | None = None
+        outcome, output = OUTCOMES[method], ""
+        if method == "addSuccess":
+            error = bodies.never_ran(test)
+            outcome = "failed" if error else outcome
+        elif method == "addUnexpectedSuccess":
             error = Exception("unexpected success")
-        elif OUTCOMES[method] == "failed":
+        elif outcome == "failed":
             error = details[0][1]
             with suppress(Exception):
                 output = "".join(traceback.format_exception(*details[0]))
@@ -71,7 +75,7 @@ class Listener:
         if count > 1:
             name += f" #{count}"
         start = STARTED if type(test).__name__ == "_FailedTest" else self.start
-        lines.write("unittest", name, start, OUTCOMES[method], error, output)
+        lines.write("unittest", name, start, outcome, error, output)
 
 
 def install(module: Any) -> None:

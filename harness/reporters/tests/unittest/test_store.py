@@ -26,6 +26,9 @@ class Store(unittest.TestCase):
     def test_asserts(self):
         assert len("a") == 2
 
+    async def test_unawaited(self):
+        pass
+
     def test_connects(self):
         connect()
 
@@ -46,6 +49,11 @@ class Store(unittest.TestCase):
             capture_output=True,
             check=False,
         )
+
+
+class Awaited(unittest.IsolatedAsyncioTestCase):
+    async def test_sleeps(self):
+        pass
 
 
 class Broken(unittest.TestCase):

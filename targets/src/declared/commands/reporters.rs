@@ -29,6 +29,7 @@ const FILES: &[(&str, &str)] = files!(
     "node/vitest.js",
     "prepare.sh",
     "python/_squall_cases/__init__.py",
+    "python/_squall_cases/bodies.py",
     "python/_squall_cases/for_pytest.py",
     "python/_squall_cases/for_unittest.py",
     "python/_squall_cases/lines.py",

@@ -4,7 +4,10 @@
 //! that all keys had at one moment of this one. Written values are unique, so a write and its reads form a zone in time, and
 //! a key is linearizable unless two zones must each precede the other (Gibbons and Korach, 1997). The moment that survives is
 //! one more read of every key, which each key allows only at certain times.
+//!
+//! What outlives a kill may only be in the kernel's cache. So a later power loss can go back to an earlier era: see `lineage`.
 
+mod lineage;
 #[cfg(test)]
 mod tests;
 
@@ -44,7 +47,7 @@ impl Prefix {
 /// Nanoseconds. Negative is before everything.
 type Time = i128;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Crash {
     /// A moment at which the node was down, and since when.
     at: Time,
@@ -52,6 +55,10 @@ struct Crash {
     /// The earliest moment that may survive.
     earliest: Time,
     within: u64,
+    /// Whether only programs have ended, so that their files are as they wrote them.
+    keeps_files: bool,
+    /// The era of that moment. Era `n` ends with crash `n`.
+    era: usize,
 }
 
 /// When the node of a crash went down, for older logs, whose notes do not say it.
@@ -86,6 +93,7 @@ fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
     writes.sort_unstable();
     (1..writes.len()).for_each(|at| writes[at].1 = writes[at].1.max(writes[at - 1].1));
     let mut all: Vec<Crash> = Vec::new();
+    let mut power_losses = BTreeMap::new();
     let counts = |note: &Note| of.is_none_or(|of| victim(note) == of || victim(note) == (of.0, None));
     for (note, crash) in LossyCrash::all(history).filter(|(note, _)| counts(note)) {
         let within = crash.within_nanos.unwrap_or(u64::MAX);
@@ -105,6 +113,10 @@ fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
             down_since,
             earliest: begin.max(calm_until - Time::from(within)),
             within,
+            keeps_files: crash
+                .power_losses
+                .is_some_and(|now| power_losses.insert(&note.node, now).unwrap_or(0) == now),
+            era: all.len(),
         });
     }
     all
@@ -247,8 +259,19 @@ fn era_of(op: &Op<'_>, crashes: &[Crash]) -> Option<usize> {
 }
 
 impl<'a> Eras<'a> {
-    fn of(register: &Object<'a, Op<'a>>, crashes: &[Crash], found: &mut Findings) -> Result<Self, Stop> {
+    /// Reads after the era `last` are left out.
+    fn of(
+        register: &Object<'a, Op<'a>>,
+        crashes: &[Crash],
+        last: usize,
+        found: &mut Findings,
+    ) -> Result<Self, Stop> {
         let ops = || register.calls.iter().map(|call| &call.what);
+        let reads = || {
+            let answered =
+                ops().filter(|op| op.f == "read").filter_map(|op| Some((op, era_of(op, crashes)?)));
+            answered.filter(|(_, era)| *era <= last)
+        };
         let (mut eras, mut writes) = (Eras::default(), FxHashMap::default());
         for write in ops().filter(|op| op.f == "write" && op.outcome != Outcome::Fail) {
             let place = era_of(write, crashes).map(|era| eras.push(era, Zone::of_write(write, true)));
@@ -258,14 +281,25 @@ impl<'a> Eras<'a> {
                 return Err(Stop::because(write.index, reason));
             }
         }
+        // An unanswered write is most harmless if it takes effect in the last era from which all its reads descend.
+        let mut latest = FxHashMap::default();
+        for (read, era) in reads() {
+            let Some((write, None)) = writes.get(read.output).filter(|(write, _)| write.start <= read.end)
+            else {
+                continue;
+            };
+            let so_far = latest.entry(read.output).or_insert(era);
+            let common = lineage::common(*so_far, era, crashes);
+            if crashes.get(common).is_none_or(|end| Time::from(write.start) <= end.at) {
+                *so_far = common;
+            }
+        }
         let mut initial = BTreeMap::new();
-        for (read, era) in ops().filter(|op| op.f == "read").filter_map(|op| Some((op, era_of(op, crashes)?)))
-        {
+        for (read, era) in reads() {
             let (key, value) = (register.key, read.output);
             let origin = match writes.get_mut(value).filter(|(write, _)| write.start <= read.end) {
-                // An unanswered write is most harmless if it takes effect in the era that first shows it.
                 Some((write, place)) => {
-                    Some(*place.get_or_insert_with(|| eras.push(era, Zone::of_write(write, false))))
+                    Some(*place.get_or_insert_with(|| eras.push(latest[value], Zone::of_write(write, false))))
                 }
                 None if value.is_nil() => None,
                 None => {
@@ -278,15 +312,10 @@ impl<'a> Eras<'a> {
                     continue;
                 }
             };
+            let kept = Kept { key, value, read: read.index };
             let (_, place) = match origin.filter(|(written, _)| *written == era) {
                 Some(own) => own,
-                None if eras.carry(
-                    Kept { key, value, read: read.index },
-                    origin.map_or(0, |it| it.0 + 1),
-                    era,
-                    found,
-                ) =>
-                {
+                None if eras.carry(kept, origin.map(|it| it.0), era, crashes, found) => {
                     *initial.entry(era).or_insert_with(|| eras.push(era, Zone::initial(value)))
                 }
                 None => continue,
@@ -302,13 +331,22 @@ impl<'a> Eras<'a> {
         (era, zones.len() - 1)
     }
 
-    /// The eras from `first` to `last` began with a value. False if one of them began with another.
-    fn carry(&mut self, kept: Kept<'a>, first: usize, last: usize, found: &mut Findings) -> bool {
+    /// The era `last` began with a value, and so did its ancestors after the era of the value's write. False if that is impossible.
+    fn carry(
+        &mut self,
+        kept: Kept<'a>,
+        written: Option<usize>,
+        last: usize,
+        crashes: &[Crash],
+        found: &mut Findings,
+    ) -> bool {
         if self.began.get(&last).is_some_and(|other| other.value == kept.value) {
             return true;
         }
-        if let Some((_, other)) = self.began.range(first..=last).find(|(_, other)| other.value != kept.value)
-        {
+        let between = || lineage::ancestors(last, crashes).take_while(|era| Some(*era) > written);
+        let others =
+            between().filter_map(|era| self.began.get(&era)).filter(|other| other.value != kept.value);
+        if let Some(other) = others.last() {
             let text = format!(
                 "After a crash, {}. Later {}, although nothing wrote that in between.",
                 other.words(),
@@ -317,7 +355,16 @@ impl<'a> Eras<'a> {
             found.add("changed-after-crash", || (text, vec![other.read, kept.read]));
             return false;
         }
-        (first..=last).for_each(|era| _ = self.began.entry(era).or_insert(kept));
+        if written.is_some_and(|written| written < last && lineage::common(written, last, crashes) != written)
+        {
+            let text = format!(
+                "After a power loss, {}, although the store went back to a time before its write.",
+                kept.words()
+            );
+            found.add("not-a-prefix", || (text, vec![kept.read]));
+            return false;
+        }
+        between().for_each(|era| _ = self.began.entry(era).or_insert(kept));
         true
     }
 }
@@ -352,14 +399,14 @@ impl Check for Prefix {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
-        let of_all = Prefix::with(&crashes(history, None), history, budget);
+        let of_all = Prefix::best(crashes(history, None), history, budget);
         let victims: BTreeSet<_> =
             history.notes.iter().filter(|it| it.kind == Prefix::CRASH).map(victim).collect();
         if of_all.valid != Valid::No || victims.len() < 2 {
             return of_all;
         }
         // Nobody says which program holds the data. What outlives the crash of another one is not durable yet.
-        let of_one = victims.into_iter().map(|it| Prefix::with(&crashes(history, Some(it)), history, budget));
+        let of_one = victims.into_iter().map(|it| Prefix::best(crashes(history, Some(it)), history, budget));
         let rank = |it: &Verdict| (it.valid != Valid::Yes, it.anomalies.len());
         of_one.fold(of_all, |best, next| if rank(&next) < rank(&best) { next } else { best })
     }
@@ -367,7 +414,12 @@ impl Check for Prefix {
 
 impl Prefix {
     /// The verdict if these were the crashes of the store.
-    fn with(crashes: &[Crash], history: &History, budget: &Budget) -> Verdict {
+    fn best(crashes: Vec<Crash>, history: &History, budget: &Budget) -> Verdict {
+        lineage::search(&crashes, &|crashes, last| Prefix::with(crashes, last, history, budget))
+    }
+
+    /// The same for a given lineage, and for the reads up to the era `last`.
+    fn with(crashes: &[Crash], last: usize, history: &History, budget: &Budget) -> Verdict {
         judge(NAME, "no read was completed", |found| {
             let mut moments: Vec<Moment<'_>> = crashes.iter().map(|_| Moment::default()).collect();
             let reader = Reader { history, budget, functions: &["read", "write"] };
@@ -376,10 +428,10 @@ impl Prefix {
                 .by_key(|op| if op.f == "write" { element(op).map(|_| Some(*op)) } else { Ok(Some(*op)) })?
             {
                 in_time(budget)?;
-                let Eras { mut zones, began } = Eras::of(&register, crashes, found)?;
+                let Eras { mut zones, began } = Eras::of(&register, crashes, last, found)?;
                 zones.values_mut().for_each(|zones| linearize(register.key, zones, found));
                 for (era, kept) in began.range(1..) {
-                    let zones = zones.get(&(era - 1)).map_or(&[][..], Vec::as_slice);
+                    let zones = zones.get(&crashes[era - 1].era).map_or(&[][..], Vec::as_slice);
                     let own = zones.iter().find(|zone| zone.value == kept.value);
                     moments[era - 1].add(*kept, own.unwrap_or(&Zone::initial(kept.value)), zones);
                     survivors += u64::from(!kept.value.is_nil());

@@ -186,6 +186,8 @@ notes! {
         down_since_nanos: Option<u64>,
         /// The greatest age of a write that may be lost.
         within_nanos: Option<u64>,
+        /// How often the node has lost power so far, if the end of a program is enough to lose writes.
+        power_losses: Option<u64>,
     }
 
     /// A stop has killed a program or its children, although the system promises nothing after SIGKILL.

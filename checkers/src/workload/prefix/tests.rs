@@ -20,6 +20,8 @@ struct Call {
 struct Case {
     calls: Vec<Call>,
     crashes: Vec<u64>,
+    /// Those of them that keep the files.
+    kills: Vec<u64>,
     within: Option<u64>,
     paused: Option<(u64, u64)>,
     /// How long the store is down before each crash is noted.
@@ -45,7 +47,12 @@ impl Case {
         events.into_iter().for_each(|event| builder.push(event).unwrap());
         let mut history = builder.finish().unwrap();
         for &time in &self.crashes {
-            let data = [("within_nanos", json!(self.within)), ("down_since_nanos", json!(time - self.down))];
+            let cuts = self.crashes.iter().filter(|at| **at <= time && !self.kills.contains(at)).count();
+            let data = [
+                ("within_nanos", json!(self.within)),
+                ("down_since_nanos", json!(time - self.down)),
+                ("power_losses", json!(cuts)),
+            ];
             let data = data.map(|(key, value)| (key.to_owned(), value)).into();
             let node = self.apart.then(|| format!("n{time}"));
             history.notes.push(Note { time, kind: Prefix::CRASH.into(), node, data, ..Note::default() });
@@ -72,6 +79,9 @@ struct Store {
     on_disk: [i64; 2],
     /// When the disk was last brought up to date.
     flushed: u64,
+    /// The same for what outlives a kill.
+    in_files: [i64; 2],
+    written: u64,
     done: u32,
 }
 
@@ -86,7 +96,15 @@ fn is_possible_if_each_crash_hits(case: &Case) -> bool {
     };
     let is_calm =
         |from: u64, to: u64| from == to || case.paused.is_none_or(|(begin, end)| end <= from || to <= begin);
-    let mut open = vec![Store { now: 0, values: [0; 2], on_disk: [0; 2], flushed: 0, done: 0 }];
+    let mut open = vec![Store {
+        now: 0,
+        values: [0; 2],
+        on_disk: [0; 2],
+        flushed: 0,
+        in_files: [0; 2],
+        written: 0,
+        done: 0,
+    }];
     let mut seen = std::collections::HashSet::new();
     while let Some(store) = open.pop() {
         let is_left = |at: usize| store.done >> at & 1 == 0;
@@ -97,6 +115,9 @@ fn is_possible_if_each_crash_hits(case: &Case) -> bool {
             continue;
         }
         open.push(Store { on_disk: store.values, flushed: store.now, ..store.clone() });
+        let next_crash = case.crashes.iter().find(|at| **at >= store.now);
+        let is_kill = next_crash.is_some_and(|at| case.kills.contains(at));
+        open.extend(is_kill.then(|| Store { in_files: store.values, written: store.now, ..store.clone() }));
         for (at, call) in
             case.calls.iter().enumerate().filter(|(at, call)| is_left(*at) && call.start <= store.now)
         {
@@ -110,13 +131,16 @@ fn is_possible_if_each_crash_hits(case: &Case) -> bool {
             let is_later = |call: &Call| call.writes && call.outcome == EventKind::Ok && tick <= call.start;
             tick + case.down <= store.now || case.calls.iter().any(|it| is_later(it) && it.end < store.now)
         };
-        let is_overdue = |within: u64| {
-            (store.flushed + 1..=store.now).any(|from| was_up(from + within) && is_calm(from, from + within))
+        let is_overdue = |since: u64| {
+            case.within.is_some_and(|within| {
+                (since + 1..=store.now).any(|from| was_up(from + within) && is_calm(from, from + within))
+            })
         };
         if !case.crashes.contains(&store.now) {
             open.push(Store { now: store.now + 1, ..store });
-        } else if !case.within.is_some_and(is_overdue) {
-            open.push(Store { now: store.now + 1, values: store.on_disk, flushed: store.now, ..store });
+        } else if !(is_overdue(store.flushed) || is_kill && is_overdue(store.written)) {
+            let (now, values) = (store.now, if is_kill { store.in_files } else { store.on_disk });
+            open.push(Store { now: now + 1, values, in_files: values, flushed: now, written: now, ..store });
         }
     }
     false
@@ -128,6 +152,10 @@ fn draw(random: &mut Random) -> Case {
     case.paused = (random.below(4) == 0).then(|| (random.below(10), 10 + random.below(10)));
     case.down = random.below(2) * random.below(6);
     case.apart = random.below(3) == 0;
+    if !case.apart && random.below(3) == 0 {
+        case.crashes = [8, 12, 17, 22].into_iter().filter(|_| random.below(3) > 0).collect();
+        case.kills = case.crashes.iter().copied().filter(|at| random.below(26) > *at).collect();
+    }
     let mut starts: Vec<u64> = (0..4 + random.below(6)).map(|_| 1 + random.below(30)).collect();
     starts.sort_unstable();
     for (number, start) in (1..).zip(starts) {
@@ -228,4 +256,19 @@ fn the_crash_of_another_node_makes_nothing_durable() {
     let case = Case { calls, crashes: vec![30, 50], ..Case::default() };
     assert_eq!(case.kinds(), ["changed-after-crash"]);
     assert_eq!(Case { apart: true, ..case }.kinds(), [""; 0]);
+}
+
+#[test]
+fn a_kill_makes_nothing_durable() {
+    let call =
+        |writes, value, start| Call { writes, key: 0, value, start, end: start + 1, outcome: EventKind::Ok };
+    let calls = vec![call(true, 1, 10), call(true, 2, 20), call(false, 2, 40), call(false, 1, 60)];
+    let kinds = |kills: &[u64], within| {
+        Case { calls: calls.clone(), crashes: vec![30, 50], kills: kills.to_vec(), within, ..Case::default() }
+            .kinds()
+    };
+    assert_eq!([kinds(&[30], None), kinds(&[30], Some(25))], [[""; 0]; 2]);
+    for (kills, within) in [(&[30][..], Some(15)), (&[30, 50], None), (&[50], None)] {
+        assert_eq!(kinds(kills, within), ["changed-after-crash"], "{kills:?}");
+    }
 }

@@ -120,9 +120,12 @@ impl Campaign {
         let is_due = self.faults.iter().flatten().chain(scheduled).any(restarts)
             && self.workloads.iter().all(overwrites)
             && self.has_described_target(registry);
-        is_due.then(|| {
-            format!("{UNTESTED}the loss of a write that is overwritten before it is read; the workloads `set` and `append` notice every loss")
-        })
+        let advice = match self.workloads.iter().all(|it| it.name == PREFIX) {
+            true => "more `keys` make that rarer",
+            false => "the workloads `set` and `append` notice every loss",
+        };
+        is_due
+            .then(|| format!("{UNTESTED}the loss of a write that is overwritten before it is read; {advice}"))
     }
 
     fn has_described_target(&self, registry: &Registry) -> bool {

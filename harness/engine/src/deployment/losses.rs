@@ -115,7 +115,9 @@ impl Deployment {
         };
         let down_since = self.recorder.clock().at(self.lives[node].down_since());
         let (name, within_nanos) = (self.name(node), may.within.map(|within| within.as_nanos() as u64));
-        let crash = LossyCrash { program, down_since_nanos: Some(down_since), within_nanos };
+        let power_losses =
+            may.by_kill.then(|| self.disk(node).map_or(0, |disk| disk.counters().power_losses));
+        let crash = LossyCrash { program, down_since_nanos: Some(down_since), within_nanos, power_losses };
         self.recorder.tell(crash.note(Some(&name), format!("{name} may have lost its latest writes")));
     }
 }

@@ -18,6 +18,7 @@ use super::cut::Cut;
 use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, by_page, mode_of};
 use super::outside::Outside;
 use super::tape::{Attributes, Change, Event, NEVER, Tape, masked, quoted};
+use crate::disk::Unreported;
 use crate::disk::mapped::{PAGE, WHOLE, each_page};
 use crate::root::key;
 
@@ -90,6 +91,7 @@ pub(crate) struct Recorder {
     /// The numbers of the pages that a failed flush has given up. Linux marks them as clean, so no flush saves one before it is
     /// written again.
     dropped: BTreeSet<(FileId, u64)>,
+    pub unreported: Unreported,
     /// The indexes of the events that are stores to a mapping.
     stores: BTreeSet<usize>,
     bytes: u64,
@@ -122,6 +124,7 @@ impl Recorder {
             flushes: BTreeMap::new(),
             unflushed: Vec::new(),
             dropped: BTreeSet::new(),
+            unreported: Unreported::default(),
             stores: BTreeSet::new(),
             bytes: 0,
             output: None,
@@ -344,7 +347,7 @@ impl Recorder {
         let (own, pages) = (self.inodes.get(&(about.dev(), about.ino())), whole_pages(range));
         let calls = self.unflushed.iter().filter(|at| !self.stores.contains(at));
         let writes = calls.filter_map(|at| self.tape.events[*at].written());
-        for (file, written) in writes.filter(|(file, _)| Some(file) == own && about.is_file()) {
+        for (file, written) in writes.filter(|(file, _)| Some(file) == own) {
             let parts = by_page(written).filter(|part| pages.contains(&part.start));
             self.dropped.extend(parts.map(|part| (file, part.start / PAGE as u64)));
         }

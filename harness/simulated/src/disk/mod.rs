@@ -14,6 +14,7 @@ mod node;
 mod program;
 #[cfg(test)]
 mod tests;
+mod unreported;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -22,12 +23,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use squall_kernel::disk::Touched;
-use squall_kernel::{BEGIN, Kernel};
+use squall_kernel::{BEGIN, Kernel, Life};
 
 pub(crate) use asked::{Answer, Ask, Question};
 pub use lost::{FileLoss, Loss};
 use node::NodeDisk;
 use program::Caller;
+pub(crate) use unreported::Unreported;
 
 use crate::crash::Explorer;
 use crate::start::outside;
@@ -91,7 +93,11 @@ impl Disks {
         let now = self.now(kernel);
         let thread = &kernel.threads[kernel.current as usize];
         let process = &kernel.processes[thread.process as usize];
-        let caller = Caller { process: process.real, thread: thread.id, paths };
+        let neighbours =
+            kernel.processes.iter().filter(|it| it.life == Life::Alive && it.host == process.host);
+        let of_node =
+            if self.explorer.is_some() { neighbours.map(|it| it.real).collect() } else { Vec::new() };
+        let caller = Caller { process: process.real, thread: thread.id, paths, of_node };
         self.nodes
             .get_mut(&usize::from(process.host))
             .map_or_else(|| Ok(T::default()), |disk| f(disk, &caller, now))
@@ -150,9 +156,10 @@ impl Disks {
         self.with_disk(kernel, [Path::new(""); 2], |disk, _, _| Ok(disk.is_full_at(file)))
     }
 
-    /// The running program begins to flush its whole disk.
-    pub fn sync(&mut self, kernel: &mut Kernel) -> io::Result<()> {
-        kernel.fs.request.late = self.with_disk(kernel, [Path::new(""); 2], NodeDisk::sync)?;
+    /// The running program begins to flush its whole disk. Only `syncfs` `can_fail`.
+    pub fn sync(&mut self, kernel: &mut Kernel, can_fail: bool) -> io::Result<()> {
+        kernel.fs.request.late =
+            self.with_disk(kernel, [Path::new(""); 2], |disk, by, now| disk.sync(by, can_fail, now))?;
         Ok(())
     }
 

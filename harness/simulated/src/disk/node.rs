@@ -323,7 +323,11 @@ impl NodeDisk {
 
     /// An existing file is opened. The search for crash states fails only changes.
     pub fn open(&mut self, path: &Path, now: Instant) -> i64 {
-        if self.recorder.is_some() { 0 } else { answer(&self.decide(DiskCall::Open, path, 0, false, now)) }
+        let Some(recorder) = &mut self.recorder else {
+            return answer(&self.decide(DiskCall::Open, path, 0, false, now));
+        };
+        recorder.unreported.forget_closed();
+        0
     }
 
     /// A file that is opened is emptied, if there is one.
@@ -433,9 +437,17 @@ impl NodeDisk {
             _ => offset..offset.saturating_add(self.shortened.unwrap_or(touched.len)),
         };
         let call = if metadata.is_dir() { DiskCall::FsyncFolder } else { DiskCall::Fsync };
+        let descriptor = (touched.how == Touch::Flush).then_some(touched.at[0]);
+        let refuse = self.recorder.as_mut().and_then(|it| it.unreported.take(&metadata, by, descriptor));
+        if refuse.is_some() {
+            return Ok(answer(&DiskDecision { refuse, ..DiskDecision::default() }));
+        }
         let decision = self.decide(call, &path, 0, false, now);
-        if decision.refuse.is_some() {
-            self.recorder.iter_mut().for_each(|recorder| recorder.flush_fails(&metadata, range.clone()));
+        if let Some(error) = decision.refuse {
+            if let Some(recorder) = self.recorder.as_mut().filter(|_| metadata.is_file()) {
+                recorder.flush_fails(&metadata, range);
+                recorder.unreported.add(error, &metadata, by, descriptor);
+            }
             return Ok(answer(&decision));
         }
         self.rules.counts.fsyncs.add(1);
@@ -469,12 +481,13 @@ impl NodeDisk {
     }
 
     /// A flush of the whole disk begins. Returns the nanoseconds by which it is delayed, or the bits of a negative error.
-    pub fn sync(&mut self, by: &Caller, now: Instant) -> io::Result<u64> {
+    pub fn sync(&mut self, by: &Caller, can_fail: bool, now: Instant) -> io::Result<u64> {
         let root = self.root.clone();
         self.record(|recorder| recorder.catch_up(true).map(|()| recorder.flushes(by.thread, &root, None)))?;
         // Programs cannot see a failure of `sync`, so none is tried.
-        let decision = if self.recorder.is_some() {
-            DiskDecision::default()
+        let decision = if let Some(recorder) = &mut self.recorder {
+            let refuse = can_fail.then(|| recorder.unreported.take_of_disk()).flatten();
+            DiskDecision { refuse, ..DiskDecision::default() }
         } else {
             self.decide(DiskCall::Fsync, &root, 0, false, now)
         };

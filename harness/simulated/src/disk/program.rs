@@ -14,6 +14,8 @@ pub(super) struct Caller<'a> {
     pub thread: u32,
     /// The paths of its call, on the machine and without links before the last name.
     pub paths: [&'a Path; 2],
+    /// All processes of its node on the machine, while crash states are searched.
+    pub of_node: Vec<u32>,
 }
 
 /// A mapping, from an address in it on.

@@ -40,8 +40,12 @@ impl Program {
 
     fn tell(&mut self, touched: Touched, names: [&str; 2]) -> i64 {
         let paths = names.map(|name| if name.is_empty() { PathBuf::new() } else { self.path(name) });
-        let caller =
-            Caller { process: std::process::id(), thread: 7, paths: paths.each_ref().map(|path| &**path) };
+        let caller = Caller {
+            process: std::process::id(),
+            thread: 7,
+            paths: paths.each_ref().map(|path| &**path),
+            of_node: Vec::new(),
+        };
         self.disk.touched(&touched, &caller, self.now).unwrap()
     }
 

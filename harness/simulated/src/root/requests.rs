@@ -69,7 +69,7 @@ impl View<'_> {
             Op::Events => self.events(value, flags as usize),
             Op::Notify => self.descriptor(at).map(|walk| self.notify(&walk, flags as u32)),
             Op::Map => self.disks.map(self.kernel, at, value).map_err(io::Error::other),
-            Op::Sync => self.disks.sync(self.kernel).map_err(io::Error::other),
+            Op::Sync => self.disks.sync(self.kernel, flags != 0).map_err(io::Error::other),
         }
     }
 
@@ -151,6 +151,7 @@ impl View<'_> {
         }
         if has(libc::O_TMPFILE) {
             self.kernel.fs.request.found = Found::New;
+            self.kernel.fs.inodes.next_device = walk.entry.virtual_device();
             let real = self.writable(&mut walk)?;
             return self.reply(0, &real);
         }

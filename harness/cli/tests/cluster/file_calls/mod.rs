@@ -45,6 +45,7 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         local("file_calls_read_whole_files_while_they_are_replaced", races),
         Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states),
+        Test::new("file_calls_report_a_failed_flush_through_each_descriptor", ignored_errors),
         Test::new("file_calls_of_a_set_up_are_kept_in_crash_states", kept),
         Test::new("file_calls_that_fail_are_followed_up_to_a_late_removal", late_removal).nightly(),
         Test::new("file_calls_of_unusual_stores_survive_in_a_simulation", || {
@@ -145,6 +146,12 @@ fn stores_in_crash_states() {
     crash_states("stores.py", "hasty", &["kill"], 1);
     crash_states("stores.py", "unsealing", &["kill", "second-crash"], 1);
     crash_states("stores.py", "retrying", &["disk-error", "power-loss"], 1);
+}
+
+fn ignored_errors() {
+    for (kind, code) in [("doubting", 0), ("doubting_all", 0), ("reopening", 1)] {
+        crash_states("stores.py", kind, &["disk-error", "power-loss"], code);
+    }
 }
 
 fn kept() {

@@ -3,6 +3,7 @@
 usage: stores.py KIND write|verify|serve
 """
 
+import contextlib
 import ctypes
 import mmap
 import os
@@ -88,6 +89,36 @@ def retrying(number):
         os.fsync(file)
     except OSError:
         os.fsync(file)
+
+
+def after_a_library(number, flush):
+    """A library writes a record and ignores the error of its flush. `flush` gets a descriptor of each of the two."""
+    own = flushed(f"r{number}", b"unused")
+    library = os.open(f"r{number}", os.O_RDWR)
+    os.pwrite(library, b"record", 0)
+    with contextlib.suppress(OSError):
+        os.fsync(library)
+    flush(own, library)
+
+
+def doubting(number):
+    """A descriptor that was open all the time hears of the error too."""
+    after_a_library(number, lambda own, _: os.fsync(own))
+
+
+def doubting_all(number):
+    """So does `syncfs`."""
+    after_a_library(number, lambda own, _: LIBC.syncfs(own) and sys.exit(1))
+
+
+def reopening(number):
+    """Wrong: a new descriptor hears of no error, although it has the number of an old one."""
+
+    def flush(own, _):
+        os.close(own)
+        os.fsync(os.open(f"r{number}", os.O_RDWR))
+
+    after_a_library(number, flush)
 
 
 def unsealing(number):

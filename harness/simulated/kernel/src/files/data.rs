@@ -110,7 +110,7 @@ impl Kernel {
         self.check_sync(call, program)?;
         let mut late = 0;
         if matches!(call.number, nr::SYNC | nr::SYNCFS) && self.is_watched() {
-            self.consult(Op::Sync, [0; 2], program)?;
+            self.consult(Op::Sync, [u64::from(call.number == nr::SYNCFS), 0], program)?;
             late = self.fs.request.late as i64;
         }
         // A negative delay is an error, which `sync` cannot report.

@@ -56,6 +56,7 @@ impl View<'_> {
     fn appear_as(&mut self, which: usize, walk: &mut Walk, is_folder: bool, linked: &Path) -> io::Result<()> {
         let real = self.place(walk)?;
         self.tell_disk(Touch::Appear, [0; 2], [&real, linked])?;
+        self.kernel.fs.inodes.next_device = walk.entry.virtual_device();
         self.modify_folder(walk);
         self.notify_as(walk, libc::IN_CREATE, is_folder);
         self.reply(which, &real)

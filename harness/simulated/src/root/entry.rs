@@ -102,6 +102,14 @@ impl Entry {
         self.mounted.map_or_else(|| Mount::of(&self.path), |mounted| Mount::Container(mounted.number))
     }
 
+    /// The minor number that `mountinfo` shows for its file system, or 0 on the disk. MariaDB, for one, does not flush files on the device of `/dev/shm`.
+    pub fn virtual_device(&self) -> u8 {
+        match self.mount() {
+            Mount::Private(_) | Mount::Generated => super::generated::virtual_device(&self.path),
+            _ => 0,
+        }
+    }
+
     pub fn is_read_only(&self) -> bool {
         self.mounted.is_some_and(|mounted| mounted.read_only)
     }

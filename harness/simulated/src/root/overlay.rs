@@ -16,7 +16,12 @@ impl View<'_> {
     pub fn inode(&mut self, entry: &Entry) -> Option<&mut Inode> {
         let inodes = &mut self.kernel.fs.inodes;
         match (&entry.own, &entry.base) {
-            (Some(own), _) => Some(inodes.get(own.key(), Origin::Run, None)),
+            (Some(own), _) => {
+                let inode = inodes.get(own.key(), Origin::Run, None);
+                // A file that has lost its name has no path that would tell.
+                inode.virtual_device = inode.virtual_device.max(entry.virtual_device());
+                Some(inode)
+            }
             (_, Some(base)) => Some(inodes.get(base.key(), Origin::Machine, Some(number_of(&entry.path)))),
             _ => None,
         }

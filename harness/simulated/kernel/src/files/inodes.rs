@@ -53,6 +53,9 @@ pub struct Inode {
     /// Whether one of its names was removed, which a faulty disk keeps as a link until that is durable.
     #[doc(hidden)]
     pub has_lost_name: bool,
+    /// The minor number of its device, if it lies in a file system without a disk; otherwise 0.
+    #[doc(hidden)]
+    pub virtual_device: u8,
     /// User and group, once `chown` has set them. Until then a file of the run belongs to whoever asks.
     pub(super) owner: [u32; 2],
     pub(super) has_owner: [bool; 2],
@@ -75,6 +78,7 @@ impl Inode {
             origin,
             withheld: 0,
             has_lost_name: false,
+            virtual_device: 0,
             owner,
             has_owner,
             accessed,
@@ -111,11 +115,20 @@ pub struct Inodes {
     numbered: u64,
     /// Whether a file did not fit. Such files share entry 0.
     pub(super) overflowed: bool,
+    /// The [`Inode::virtual_device`] of the file that the current call creates.
+    #[doc(hidden)]
+    pub next_device: u8,
 }
 
 impl Inodes {
-    pub(super) const NONE: Inodes =
-        Inodes { places: [0; PLACES], all: [Inode::ZERO; INODES], len: 0, numbered: 0, overflowed: false };
+    pub(super) const NONE: Inodes = Inodes {
+        places: [0; PLACES],
+        all: [Inode::ZERO; INODES],
+        len: 0,
+        numbered: 0,
+        overflowed: false,
+        next_device: 0,
+    };
 
     /// The place of a key, or the free one where it belongs.
     fn place(&self, key: u64) -> usize {

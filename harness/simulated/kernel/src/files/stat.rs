@@ -9,8 +9,8 @@ const BASIC: u64 = 0x7ff;
 const BIRTH: u64 = 0x800;
 /// The `AT_` flags that `stat` accepts.
 const STAT_FLAGS: u64 = NO_FOLLOW | EMPTY_PATH | 0x800 | 0x6000;
-/// Every file is on device 8:1, in blocks of this size.
-const DEVICE: [u64; 2] = [8, 1];
+/// The major and minor number of the only disk.
+const DISK: [u64; 2] = [8, 1];
 const BLOCK: u64 = 4096;
 
 /// What Linux says about a file.
@@ -51,6 +51,7 @@ impl Real {
 
 /// What a program is told about a file.
 struct Status {
+    device: [u64; 2],
     number: u64,
     mode: u16,
     links: u32,
@@ -77,7 +78,9 @@ impl Kernel {
     /// Enters a file that a call has just created with the permissions `mode`.
     pub(super) fn created(&mut self, real: &Real, mode: u64) -> u64 {
         let now = self.file_time();
+        let device = core::mem::take(&mut self.fs.inodes.next_device);
         let inode = self.fs.inodes.create(real.key, Origin::Run, None, now);
+        inode.virtual_device = device;
         inode.withheld = kept_permissions(real.kind()) & !(mode as u16);
         let number = inode.number;
         if self.fs.inodes.overflowed {
@@ -104,11 +107,21 @@ impl Kernel {
             Some((_, file)) => {
                 let (number, mode) = (self.file_number(file), self.file_mode(file));
                 let (owner, times) = (self.user(), [Time::BEGIN; 4]);
-                return Ok(Status { number, mode, links: 1, owner, size: 0, represents: 0, times });
+                return Ok(Status {
+                    device: DISK,
+                    number,
+                    mode,
+                    links: 1,
+                    owner,
+                    size: 0,
+                    represents: 0,
+                    times,
+                });
             }
         };
         let inode = *self.inode(&real);
         let mut status = Status {
+            device: if inode.virtual_device == 0 { DISK } else { [0, inode.virtual_device.into()] },
             number: inode.number,
             mode: real.mode & !inode.withheld,
             links: real.links,
@@ -140,7 +153,7 @@ impl Kernel {
         let s = self.file_status(at, program)?;
         let device = |[major, minor]: [u64; 2]| major << 8 | minor & 0xff | (minor & !0xff) << 12;
         let represents = device([s.represents & 0xffff_ffff, s.represents >> 32]);
-        program.put_u64(to, &[device(DEVICE), s.number]);
+        program.put_u64(to, &[device(s.device), s.number]);
         program.put_u64(
             to + 16,
             &arch::stat_middle(s.mode.into(), s.links.into(), s.owner.map(u64::from), represents),
@@ -163,7 +176,7 @@ impl Kernel {
         for (n, time) in s.times.iter().enumerate() {
             (words[8 + 2 * n], words[9 + 2 * n]) = (time.seconds as u64, time.nanos);
         }
-        (words[16], words[17]) = (s.represents, DEVICE[1] << 32 | DEVICE[0]);
+        (words[16], words[17]) = (s.represents, s.device[1] << 32 | s.device[0]);
         program.put_u64(to, &words);
         Ok(0)
     }

@@ -13,6 +13,8 @@ use std::path::{Path, PathBuf};
 
 use squall_kernel::files::{Origin, Time};
 
+pub(super) use process::virtual_device;
+
 use super::entry::{Entry, Stored, number_of};
 use super::{View, below, kept, replace};
 

@@ -51,6 +51,16 @@ pub(super) fn mounts() -> String {
     MOUNTS.map(|[device, point, kind]| format!("{device} {point} {kind} rw,noatime 0 0\n")).concat()
 }
 
+/// The id of the innermost mount around a path, or 0 for the root.
+pub(in crate::root) fn virtual_device(path: &Path) -> u8 {
+    (1..)
+        .zip(MOUNTS)
+        .skip(1)
+        .filter(|(_, [_, point, _])| path.starts_with(point))
+        .last()
+        .map_or(0, |(id, _)| id)
+}
+
 fn mount_info() -> String {
     let line = |(id, [device, point, kind]): (u32, [&str; 3])| {
         let number = if id == 1 { "8:1".to_owned() } else { format!("0:{id}") };

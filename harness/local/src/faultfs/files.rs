@@ -49,7 +49,7 @@ impl Shared {
         let length = data.len() as u64;
         self.rules.counts.writes.add(1);
         self.keep_stale(open, offset, length)?;
-        lock(&open.state.room).write(open.size(), offset..offset + length);
+        lock(&open.state.room).write(open.size()?, offset..offset + length);
         self.change(
             &open.state,
             |undo| undo.record_write(&open.file, offset, length, Instant::now()),
@@ -125,9 +125,9 @@ impl Shared {
                 _ => Err(io::Error::last_os_error()),
             }
         };
-        lock(&open.state.room).allocate(open.size(), offset..offset + length, mode);
+        let size = open.size()?;
+        lock(&open.state.room).allocate(size, offset..offset + length, mode);
         let zeroes = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
-        let size = open.file.metadata()?.len();
         let size = if mode & libc::FALLOC_FL_KEEP_SIZE != 0 { size } else { size.max(offset + length) };
         let era = self.journal().systems.era();
         let record = |undo: &mut Undo| match zeroes {

@@ -53,18 +53,18 @@ impl Server {
         open: &OpenFile,
         range: Range<u64>,
         is_mapped: bool,
-    ) -> (DiskDecision, u32) {
+    ) -> io::Result<(DiskDecision, u32)> {
         let (rules, length) = (&self.shared.rules, range.end - range.start);
         if !rules.any() {
-            return (DiskDecision::default(), length as u32);
+            return Ok((DiskDecision::default(), length as u32));
         }
         let fitting =
-            if is_mapped { length } else { lock(&open.state.room).fitting(open.size(), range.clone()) };
+            if is_mapped { length } else { lock(&open.state.room).fitting(open.size()?, range.clone()) };
         let decision = self.decide(DiskCall::Write, ino, length, || fitting < length);
-        match rules.shorten(&decision, &ino.to_le_bytes(), range, fitting) {
+        Ok(match rules.shorten(&decision, &ino.to_le_bytes(), range, fitting) {
             Some(bytes) => (DiskDecision { refuse: None, ..decision }, bytes as u32),
             None => (decision, length as u32),
-        }
+        })
     }
 
     /// What faults make of a call on a name.
@@ -359,7 +359,10 @@ impl Filesystem for Server {
             self.shared.note_mapping(&open.state, &open.state.is_mapped);
         }
         let (decision, length) =
-            self.decide_write(ino.0, &open, offset..offset + data.len() as u64, is_mapped);
+            match self.decide_write(ino.0, &open, offset..offset + data.len() as u64, is_mapped) {
+                Ok(decided) => decided,
+                Err(error) => return reply.error(error.into()),
+            };
         let work = || {
             self.shared.write(&open, offset, &data[..length as usize])?;
             // Threads that the mount's pid namespace does not see are all 0. Their flushes save the whole file.
@@ -457,11 +460,11 @@ impl Filesystem for Server {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let open = match self.shared.handle(handle.0) {
-            Ok(open) => open,
+        let (size, open) = match self.shared.handle(handle.0).and_then(|open| Ok((open.size()?, open))) {
+            Ok(found) => found,
             Err(error) => return reply.error(error.into()),
         };
-        let grows = || lock(&open.state.room).lacks_for(open.size(), offset..offset + length, mode);
+        let grows = || lock(&open.state.room).lacks_for(size, offset..offset + length, mode);
         let decision = self.decide(DiskCall::Truncate, ino.0, 0, grows);
         let work = || self.shared.allocate(&open, offset, length, mode);
         self.answer_empty(decision, work, reply);

@@ -39,8 +39,8 @@ impl OpenFile {
     }
 
     /// The file's size. An open descriptor always has one.
-    pub fn size(&self) -> u64 {
-        self.file.metadata().map_or(0, |metadata| metadata.len())
+    pub fn size(&self) -> io::Result<u64> {
+        Ok(self.file.metadata()?.len())
     }
 
     /// A thread has written a range with `O_DSYNC`. The kernel splits large writes.

@@ -205,7 +205,10 @@ impl<'a> Hunt<'a> {
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<HuntSummary> {
         if let Some(why) = &self.not_simulated {
-            let why = shorten(why, 300);
+            // A traceback has its message at the end.
+            let (first, rest) = why.trim_end().split_once('\n').unwrap_or((why, ""));
+            let why = [first].into_iter().chain(rest.lines().next_back()).map(|line| shorten(line, 300));
+            let why = Vec::from_iter(why).join(" … ");
             observer.hunt_noted(&format!("the simulation cannot be used: {why}"));
             observer.hunt_noted("hunting on `local` in real time; a seed does not repeat a run there, so findings are confirmed by repetition");
         }

@@ -213,13 +213,12 @@ impl Trials<'_> {
 
     /// Whether another run can change what is known about a harm.
     fn is_needed(&self, round: usize, so_far: &HarmResult, results: &[HarmResult]) -> bool {
-        let has_commands = self.plans.iter().any(|(plan, _)| plan.workload.name == COMMANDS);
         match so_far.harm {
             _ if so_far.result == Reaction::Noticed => false,
             Harm::Outage => round == 0,
             _ if round < self.plans.len() => true,
-            // Final commands get their wrong answers only in the second attempt.
-            Harm::WrongAnswer if has_commands && round == self.plans.len() => {
+            // Final commands get their wrong answers only in the second attempt, and a client only then wrong values alone.
+            Harm::WrongAnswer if round == self.plans.len() => {
                 so_far.result != Reaction::NotTried || self.is_undecided(results)
             }
             _ => self.is_undecided(results),

@@ -72,6 +72,13 @@ pub(super) fn of(harm: Harm, keeps_syntax: bool, dir: &Path, run: &RunResult, ow
     let has_final_checks = history.phases.iter().any(|phase| phase.name == "final");
     let has_effect = run.faults.iter().any(|fault| fault.effective == Some(true))
         || history.notes.iter().any(|note| note.kind == FINAL_LIES);
+    let is_undecided = |name: &&String| {
+        own.has(name)
+            && **name != Properties::default().name()
+            && *name != Assertions::NAME
+            && run.checks[*name].valid == Valid::Unknown
+    };
+    let undecided = run.checks.keys().find(is_undecided).filter(|_| harm == Harm::WrongAnswer);
     if !noticed.is_empty() {
         result(Reaction::Noticed, noticed)
     } else if run.outcome == RunOutcome::Error {
@@ -80,6 +87,8 @@ pub(super) fn of(harm: Harm, keeps_syntax: bool, dir: &Path, run: &RunResult, ow
         HarmResult::not_tried(harm, without_effect(harm))
     } else if harm != Harm::Outage && !has_final_checks {
         HarmResult::not_tried(harm, "the system did not recover from it, so the final checks did not run")
+    } else if let Some(check) = undecided {
+        HarmResult::not_tried(harm, format!("`{check}` gave no verdict on the changed answers"))
     } else {
         let reaction = if by_squall.is_empty() { Reaction::NotNoticed } else { Reaction::NoticedBySquall };
         let is_unflushed = run.faults.iter().any(|fault| fault.evidence.get(FLUSHES) == Some(&0.into()));

@@ -47,6 +47,13 @@ def careless(style: str) -> Change:
     return change
 
 
+def guard_the_property(dice: Dice, project: Project) -> None:
+    project.programs.add("guarded.py")
+    command = project.top["client"]["command"]
+    command[command.index("{dir}/tickets.py")] = "{dir}/guarded.py"
+    careless("checks-nothing")(dice, project)
+
+
 def setting(path: str, value: object) -> Change:
     """Sets a key of the description, such as `roles.db.restart`."""
 
@@ -78,6 +85,16 @@ def stall_after_a_disk_error(dice: Dice, project: Project) -> None:
     project.campaign["schedule"] = [
         {"at": "1s", "for": "300ms", "fault": "pause", "on": "db"},
         {"at": "9s", "for": "4s", "fault": error, "on": "db"},
+    ]
+
+
+def lose_power_after_a_kill(dice: Dice, project: Project) -> None:
+    """The store does not flush at its start, so the first power loss takes writes that have outlived the kill."""
+    project.bug |= {"start": "lazy", "flush-every": "1500"}
+    steps = {"2500ms": "kill", "3500ms": "power-loss", "9s": "power-loss"}
+    project.campaign["schedule"] = [
+        {"at": at, "for": "20ms", "fault": fault, "on": "db"}
+        for at, fault in steps.items()
     ]
 
 

@@ -13,6 +13,7 @@ def draw_storage(dice: Dice) -> Project:
         "banner": dice.one_in("banner", 4) and "yes",
         "index": dice.one_in("index", 4) and "yes",
         "asserts": dice.one_in("verify-asserts", 4) and "yes",
+        "library": dice.one_in("library", 4) and "yes",
         "records": dice.pick("records", "4 8"),
     }
     if layout == "header" and dice["records"] == "8":

@@ -277,14 +277,21 @@ TWISTS: dict[str, Twist] = {
     ),
     "never-flushes-lazily": Twist(
         # The store flushes at its start, so a kill before each power loss would keep the promise.
+        # So would a torn write that leaves the oldest writes.
         {
             "sync": "lazy",
             "trial": "campaign hunt",
-            "fault": "none power-loss torn-write pause partition delay clock",
+            "fault": "none power-loss pause partition delay clock",
         },
         {"bug": "no-flush", "in": "db"},
         needs="power-loss",
         named=r"may_lose",
+    ),
+    "never-flushes-after-a-kill": Twist(
+        {**SCHEDULED, "sync": "lazy", "lost-by": "kill"},
+        {"bug": "no-flush", "in": "db"},
+        prepare=changes.lose_power_after_a_kill,
+        weight=1,
     ),
     "stores-elsewhere": Twist(
         {**KEPT, "trial": "campaign hunt", "form": "roles plain"},
@@ -547,6 +554,18 @@ TWISTS: dict[str, Twist] = {
         named="is excused.*BROKEN",
         weight=1,
     ),
+    "complains-before-a-rotation": Twist(
+        {
+            **MEMBERS,
+            "members": "alike",
+            "state": "file",
+            "rotation": "rename remove truncate",
+            "trouble": "yes",
+        },
+        {"bug": "complaint-before-rotation", "in": "member"},
+        named="is excused.*BROKEN|a running program truncates it",
+        weight=1,
+    ),
     "false-assertion": Twist(
         {"asserts": "yes"}, {"bug": "false-assertion", "in": "db", "when": "later"}
     ),
@@ -742,6 +761,19 @@ TWISTS: dict[str, Twist] = {
         LOSES,
         changes.careless("task-is-not-awaited"),
         named="never awaited",
+        weight=1,
+    ),
+    "property-is-not-reached": Twist(
+        {**OWN, "package": "python"},
+        LOSES,
+        changes.guard_the_property,
+        named="`no ticket is lost` was never evaluated",
+        weight=1,
+    ),
+    "case-is-not-awaited": Twist(
+        {**CHECKED, "way": "commands", "report": "unittest", "reporter": "yes"},
+        LOSES,
+        changes.careless("async"),
         weight=1,
     ),
     "not-awaited": careless_test("not-awaited", "node"),

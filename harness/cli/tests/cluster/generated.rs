@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 142] = [
+const NIGHTLY: [(&str, &str, &str); 148] = [
     ("short_write", "1-4", "twist=ignores-a-short-write"),
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
@@ -79,6 +79,12 @@ const NIGHTLY: [(&str, &str, &str); 142] = [
     ("option_of_a_client", "2", "twist=option-allows-losses trial=replay package=python members=none apps=0"),
     ("crash_of_a_probe", "1-2", "twist=probe-crashes-once members=none"),
     ("trouble_of_a_set_up", "1-2", "twist=set-up-complains members=none"),
+    ("trouble_before_a_rotation", "1-6", "twist=complains-before-a-rotation"),
+    ("flush_of_a_library", "1-2", "twist=engine-ignores-flush-errors library=yes trial=run"),
+    ("test_that_is_not_awaited", "1-2", "twist=case-is-not-awaited report=unittest"),
+    ("property_that_is_not_reached", "1-2", "twist=property-is-not-reached package=python"),
+    ("power_loss_after_a_kill", "1-4", "twist=never-flushes-after-a-kill"),
+    ("store_that_asks_for_its_device", "1-2", "twist=loses sync=fsync fault=power-loss members=none"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (
         "twins_that_end_after_their_probe",

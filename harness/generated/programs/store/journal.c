@@ -5,6 +5,7 @@
 
 static int journal = -1;
 static off_t length;
+static bool needs_no_flush;
 
 static unsigned checksum(const char *text) {
     unsigned sum = 2166136261;
@@ -41,12 +42,25 @@ void rewrite_journal(void) {
 }
 
 static void *flush_now_and_then(void *unused) {
-    for (;; sleep_ms(300)) {
+    for (long pause = number("flush-every", 300);;) {
+        sleep_ms(pause);
         int file = open("journal", O_WRONLY);
         if (!sabotaged("no-flush") && fsync(file)) die("flushing the journal");
         close(file);
     }
     return unused;
+}
+
+/* Like MariaDB, it does not flush files that are on the device of `/dev/shm`. */
+static bool is_in_memory(void) {
+    struct stat own, shared;
+    return !stat(".", &own) && !stat("/dev/shm", &shared) && own.st_dev == shared.st_dev;
+}
+
+/* Drops a torn end without a flush, so that what outlived a kill is not durable yet. */
+static void continue_journal(void) {
+    journal = open("journal", O_WRONLY | O_APPEND);
+    if (journal < 0 || ftruncate(journal, length)) die("opening the journal");
 }
 
 void open_journal(void (*replay)(long now, const char *request)) {
@@ -63,7 +77,11 @@ void open_journal(void (*replay)(long now, const char *request)) {
         }
         if (ferror(file) && !sabotaged("ignores-errors")) die("reading the journal");
     }
-    rewrite_journal();
+    needs_no_flush = is_in_memory();
+    if (file && is("start", "lazy"))
+        continue_journal();
+    else
+        rewrite_journal();
     if (is("sync", "lazy")) in_thread(flush_now_and_then, NULL);
 }
 
@@ -74,7 +92,7 @@ void append_to_journal(long now, const char *request) {
     if (written < 0 || (written < bytes && !sabotaged("short-write"))) die("writing the journal");
     length += bytes;
     free(text), free(line);
-    if (is("sync", "lazy") || sabotaged("no-flush") || is("sync", "O_DSYNC")) return;
+    if (is("sync", "lazy") || sabotaged("no-flush") || is("sync", "O_DSYNC") || needs_no_flush) return;
     int (*flush)(int) = is("sync", "fdatasync") ? fdatasync : is("sync", "syncfs") ? syncfs : fsync;
     if (flush(journal)) die("flushing the journal");
 }

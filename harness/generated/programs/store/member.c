@@ -46,6 +46,10 @@ static void write_log(const char *line) {
     if (!path || is("console", "too")) dprintf(1, "%s", line);
     if (!path) return;
     bool is_full = ++lines % 4 == 0;
+    if (is_full && sabotaged("complaint-before-rotation")) {
+        FILE *log = fopen(path, "a");
+        if (log) fputs("BROKEN 20: the index is inconsistent\n", log), fclose(log);
+    }
     if (is_full && (is("rotation", "rename") || is("rotation", "listed"))) rename(path, "older.log");
     if (is_full && is("rotation", "remove")) unlink(path);
     if (is_full && is("rotation", "trim")) trim(path);

@@ -13,6 +13,13 @@ static void must(bool has_worked, const char *what) {
 
 static void flush(int file) {
     if (sabotaged("no-flush") || sabotaged("flushes-at-close")) return;
+    /* Like a library, this ignores the error of its own flush. Linux reports it through `file` too. */
+    if (is("library", "yes")) {
+        char path[32];
+        snprintf(path, sizeof path, "/proc/self/fd/%d", file);
+        int own = open(path, O_RDWR);
+        fsync(own), close(own);
+    }
     must(!(is("sync", "fdatasync") ? fdatasync(file) : fsync(file)) || sabotaged("ignores-flush-errors"), "flushing");
 }
 

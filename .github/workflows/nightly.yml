@@ -66,6 +66,7 @@ jobs:
           - systems --shard 1/2
           - systems --shard 2/2
           - generated
+          - applications
           - exhaustive fuzz
           - simulation disk formats reporters
           - packages

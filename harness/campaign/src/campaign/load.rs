@@ -71,8 +71,13 @@ fn is_backlog(result: &RunResult, history: &History) -> bool {
 
 /// Whether a trial has shown something that a run at another rate may not.
 fn is_finding(result: &RunResult, history: Option<&History>) -> bool {
+    has_failed(result, history)
+        && !history.is_some_and(|it| result.outcome == RunOutcome::Fail && is_backlog(result, it))
+}
+
+fn has_failed(result: &RunResult, history: Option<&History>) -> bool {
     match result.outcome {
-        RunOutcome::Fail => !history.is_some_and(|it| is_backlog(result, it)),
+        RunOutcome::Fail => true,
         // A failed `assert` of the client breaks the run. A failed start does not depend on the rate.
         RunOutcome::Error => history.is_some_and(|it| it.phase_start("warm-up").is_some()),
         _ => false,
@@ -169,10 +174,10 @@ impl Campaign {
         };
         let (mut suspects, mut crashing_rate) = (Vec::new(), None);
         for plan in &fitted.plans {
-            let (mut measured, mut has_failed) = (None, false);
+            let (mut measured, mut is_suspect) = (None, false);
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
                 let (result, (mishaps, history)) = trial(plan, rate).await?;
-                has_failed |= result.outcome == RunOutcome::Fail;
+                is_suspect |= has_failed(&result, history.as_ref());
                 if has_crashed(&result, history.as_ref()) {
                     crashing_rate.get_or_insert(rate);
                 }
@@ -190,7 +195,7 @@ impl Campaign {
                     break;
                 }
             }
-            suspects.extend(has_failed.then_some(plan));
+            suspects.extend(is_suspect.then_some(plan));
             is_measured &= measured.is_some();
             lowest = lowest.min(measured.unwrap_or(2.0 * CAUTIOUS));
         }
@@ -198,9 +203,9 @@ impl Campaign {
         let rate = crashing_rate.unwrap_or(step_below(lowest));
         // No backlog explains a failure at the chosen rate. A fault can hide it, for example by restarting a node that is stuck.
         for plan in suspects.into_iter().take_while(|_| !stop.is_stopped()) {
-            let (result, _) =
+            let (result, (_, history)) =
                 trial(&RunPlan { recovery_limit: self.recovery_limit, ..plan.clone() }, rate).await?;
-            if result.outcome == RunOutcome::Fail {
+            if has_failed(&result, history.as_ref()) {
                 said.push(warning(rate, &result.reason));
                 self.add_run_without_faults();
             }

@@ -323,9 +323,11 @@ fn serves_in_each_life(command: &str) {
 }
 
 fn a_restart_does_not_hide_a_failed_trial() {
-    for faults in ["", " --faults kill"] {
+    for (checks, faults, code) in
+        [("eventually", "", 1), ("eventually", " --faults kill", 1), ("assert", " --faults kill", 255)]
+    {
         let command = format!("run target.yaml --provider simulated --seed 1{faults}");
-        let done = Project::new("lags", "eventually").squall(1, &command);
+        let done = Project::new("lags", checks).squall(code, &command);
         assert!(done.stderr.contains("a trial with `--faults none"), "{}", done.stderr);
         assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(2), "{}", done.json);
     }

@@ -1,26 +1,32 @@
-"""Finds a test of `unittest` that passes without running, because calling it only makes a coroutine or a generator."""
+"""Fails a test of `unittest` that would pass without running, because calling it only makes a coroutine or a generator."""
 
 from __future__ import annotations
 
-import sys
+from collections.abc import Callable
+from functools import wraps
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any
 
-# The flags of code objects for generators, coroutines and asynchronous generators.
-DEFERRED = 0x20 | 0x80 | 0x200
+# unittest leaves the frames of such modules out of its tracebacks, and pytest those of the next.
+__unittest = True
+__tracebackhide__ = True
 
 
-def never_ran(test: Any) -> TypeError | None:
-    """The error to report in place of a pass. Classes with their own way to call a test may run such a body."""
-    plain = getattr(sys.modules.get("unittest"), "TestCase", None)
-    if plain is None or not isinstance(test, plain):
-        return None
-    for way in ("run", "_callTestMethod"):
-        if getattr(type(test), way, None) is not getattr(plain, way, None):
-            return None
-    method = getattr(test, getattr(test, "_testMethodName", ""), None)
-    if not getattr(getattr(method, "__code__", None), "co_flags", 0) & DEFERRED:
-        return None
-    return TypeError(
-        "the body of this test has not run; define it without async and yield, "
-        "or use IsolatedAsyncioTestCase"
-    )
+def demand_that_they_run(case: Any) -> None:
+    """Classes that can run such a body, like `IsolatedAsyncioTestCase`, call their tests in another way."""
+    usual = case._callTestMethod
+
+    def call(self: Any, method: Callable[[], object]) -> Any:
+        @wraps(method)
+        def checked() -> object:
+            result = method()
+            if isinstance(result, (CoroutineType, GeneratorType, AsyncGeneratorType)):
+                raise TypeError(
+                    "the body of this test has not run; define it without async and "
+                    "yield, or use IsolatedAsyncioTestCase"
+                )
+            return result
+
+        return usual(self, checked)
+
+    case._callTestMethod = call

@@ -9,7 +9,7 @@ from contextlib import suppress
 from functools import wraps
 from typing import Any
 
-from . import STARTED, bodies, lines
+from . import STARTED, lines
 
 VERSIONS = range(6, 10)
 
@@ -83,15 +83,11 @@ class Plugin:
         outcome = yield
         if not outcome.excinfo:
             with suppress(Exception):
-                name, report = item.nodeid, outcome.get_result()
-                has_passed = report.when == "call" and report.passed
-                unrun = has_passed and bodies.never_ran(getattr(item, "instance", None))
-                if unrun:
-                    start = self.starts.get(name, STARTED)
-                    lines.write("pytest", name, start, "failed", unrun)
-                else:
-                    error = call.excinfo.value if call.excinfo else None
-                    self.record(name, report, error)
+                self.record(
+                    item.nodeid,
+                    outcome.get_result(),
+                    call.excinfo.value if call.excinfo else None,
+                )
 
     def record(self, name: str, report: Any, error: BaseException | None) -> None:
         start = self.starts.get(name, STARTED)

@@ -59,14 +59,10 @@ class Listener:
             if details[1] is None:
                 return
             test, details = details[0], details[1:]
-        error: BaseException | None = None
-        outcome, output = OUTCOMES[method], ""
-        if method == "addSuccess":
-            error = bodies.never_ran(test)
-            outcome = "failed" if error else outcome
-        elif method == "addUnexpectedSuccess":
+        error, output = None, ""
+        if method == "addUnexpectedSuccess":
             error = Exception("unexpected success")
-        elif outcome == "failed":
+        elif OUTCOMES[method] == "failed":
             error = details[0][1]
             with suppress(Exception):
                 output = "".join(traceback.format_exception(*details[0]))
@@ -75,7 +71,7 @@ class Listener:
         if count > 1:
             name += f" #{count}"
         start = STARTED if type(test).__name__ == "_FailedTest" else self.start
-        lines.write("unittest", name, start, outcome, error, output)
+        lines.write("unittest", name, start, OUTCOMES[method], error, output)
 
 
 def install(module: Any) -> None:
@@ -93,3 +89,4 @@ def install(module: Any) -> None:
             return original(self, result, *arguments, **named)
 
     module.TestSuite.run = run
+    bodies.demand_that_they_run(module.case.TestCase)

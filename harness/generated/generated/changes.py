@@ -52,6 +52,7 @@ def guard_the_property(dice: Dice, project: Project) -> None:
     command = project.top["client"]["command"]
     command[command.index("{dir}/tickets.py")] = "{dir}/guarded.py"
     careless("checks-nothing")(dice, project)
+    project.top["client"]["command"] = "exec " + " ".join(command)
 
 
 def setting(path: str, value: object) -> Change:

@@ -996,6 +996,12 @@ TWISTS: dict[str, Twist] = {
         changes.pipe("write"),
         weight=1,
     ),
+    "engine-checks-only-names": Twist(
+        {**CRASH, "layout": "journal", "verify-asserts": "no"},
+        {"bug": "no-flush", "careless": "checks-only-names"},
+        named="not tested: the contents of the files",
+        weight=1,
+    ),
     "engine-overwrites": Twist(
         {"way": "crash", "layout": "rename"},
         {"bug": "overwrites"},

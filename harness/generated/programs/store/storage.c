@@ -123,6 +123,7 @@ int verify_storage(void) {
     int acknowledged = 0, file = open("tables/data", O_RDONLY);
     while (scanf("stored %d\n", &acknowledged) == 1) {
     }
+    if (is("careless", "checks-only-names")) return acknowledged && file < 0;
     char stored = 0;
     bool is_whole = has_whole_index();
     if (is("layout", "rename")) {

@@ -10,6 +10,8 @@ use super::tape::Tape;
 pub(super) enum Control {
     /// All is gone that the writer has stored.
     Nothing,
+    /// All names are there, but nothing that it has written to files.
+    Hollow,
     /// Each file that it has written has other bytes, in all of it or in its first half.
     Garbage,
     HalfGarbage,
@@ -31,6 +33,13 @@ impl Control {
         let written: BTreeSet<_> = tape.events.iter().filter_map(|event| event.file()).collect();
         match self {
             Control::Nothing => {}
+            Control::Hollow => {
+                for file in written {
+                    let image = &mut folder.files[file];
+                    let now = std::mem::replace(image, tape.base.files[file].clone());
+                    (image.mode, image.inode) = (now.mode, now.inode);
+                }
+            }
             Control::Unacknowledged => return (folder, &[]),
             Control::Garbage | Control::HalfGarbage => {
                 for file in written {

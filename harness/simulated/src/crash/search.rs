@@ -38,6 +38,8 @@ enum Doing {
     VerifyAgain,
     /// With the controls that follow if the verifier accepts this one.
     Control(&'static [Control]),
+    /// The control that follows if the verifier notices that all is gone.
+    Hollow,
     /// The verifier runs on the state, or without one the writer.
     Fail(Failure, Option<State>),
     Verify(State, Folder),
@@ -150,6 +152,16 @@ impl Explorer {
             Doing::Control([next, rest @ ..]) if matches!(outcome, Outcome::Passed) => {
                 return self.control(*next, rest, kernel);
             }
+            Doing::Control(_)
+                if self.search.survived.is_some()
+                    && !matches!(outcome, Outcome::Passed)
+                    && self.tape.events.iter().any(|event| event.written().is_some()) =>
+            {
+                let next = self.control(Control::Hollow, &[], kernel);
+                self.doing = Doing::Hollow;
+                return next;
+            }
+            Doing::Hollow => self.coverage.ignores_contents = matches!(outcome, Outcome::Passed),
             Doing::Control(_) => self.coverage.is_blind = matches!(outcome, Outcome::Passed),
             Doing::Fail(failure, from) => {
                 // Threads may take another course, and never make the call.

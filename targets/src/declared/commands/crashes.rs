@@ -349,6 +349,11 @@ impl<'a> Crashes<'a> {
                 weight.doubt()?
             ))),
         };
+        if coverage.ignores_contents {
+            self.properties.warn(format!(
+                "{UNTESTED}the contents of the files, because `verify` passes without all that `write` has put into them; let it fail if an acknowledged record is missing"
+            ));
+        }
         if failed > 0 && states > 0 {
             self.properties.warn(format!("{failed} failed among {text}"));
         }

@@ -218,7 +218,8 @@ def add_members(dice: Dice, project: Project) -> None:
         "console": source == "both" and "too",
         "rotation": has_file
         and dice.pick(
-            "rotation", "never*2 rename listed truncate remove at-start each-line trim"
+            "rotation",
+            "never*2 rename listed truncate remove at-start each-line trim burst",
         ),
         "buffered": dice["rotation"] == "never"
         and dice.one_in("buffered", 2)

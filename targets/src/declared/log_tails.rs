@@ -16,9 +16,11 @@ use super::log_files::{ERASED, is_same_file};
 const READ_MAX: u64 = 16 << 20;
 /// How many bytes before the offset must be unchanged for the rest to count as appended.
 const COMPARED: usize = 4096;
+/// For how many looks after a restart or a fault the saved lines of rotated logs may include one that it has broken.
+const UNSTEADY_LOOKS: u8 = 3;
 
 /// What faults have done to a node's files so far.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Disruptions {
     power_losses: u64,
     /// Flipped bits and truncated bytes.
@@ -65,6 +67,52 @@ struct Logs {
     tails: BTreeMap<PathBuf, Tail>,
     /// For the digest of each first line, the log that had it first. Another log that begins so is a rotated one.
     beginnings: BTreeMap<u64, String>,
+    missed: Missed,
+}
+
+/// Finds the lines that came and went between two looks, among those that `log_files` has saved.
+#[derive(Debug, Default)]
+struct Missed {
+    offsets: BTreeMap<PathBuf, u64>,
+    /// The digests of the wanted lines that any look has met.
+    met: BTreeSet<u64>,
+    has_run: bool,
+    /// Whether a look has met a log that ended within a line. Only a program that writes so leaves one at its death.
+    has_pieces: bool,
+    harms: Disruptions,
+    unsteady_looks: u8,
+}
+
+impl Missed {
+    fn new_lines(&mut self, saved: Vec<PathBuf>, look: &Look<'_>) -> io::Result<Vec<Line>> {
+        let harms = if saved.is_empty() { self.harms } else { (look.harms)() };
+        let may_be_cut = self.has_pieces && self.has_run && !look.has_stayed_up;
+        let is_unsteady = std::mem::replace(&mut self.harms, harms) != harms || may_be_cut;
+        self.unsteady_looks =
+            if is_unsteady { UNSTEADY_LOOKS } else { self.unsteady_looks.saturating_sub(1) };
+        self.has_run |= look.has_stayed_up;
+        let mut lines = Vec::new();
+        for path in saved {
+            let name = path.file_name().unwrap_or_default().to_string_lossy().replace(ERASED, ".log");
+            let (mut file, offset) = (File::open(&path)?, self.offsets.entry(path).or_default());
+            let bytes = read_from(&mut file, *offset, READ_MAX)?;
+            let is_whole = |line: &&[u8]| line.ends_with(b"\n") || line.len() as u64 == READ_MAX;
+            for line in bytes.split_inclusive(|byte| *byte == b'\n').filter(is_whole) {
+                *offset += line.len() as u64;
+                let text = String::from_utf8_lossy(line).trim_end_matches(['\n', '\r']).to_owned();
+                let is_new = !text.contains('\0') && (look.wanted)(&text) && self.met.insert(digest(&text));
+                if is_new && self.unsteady_looks == 0 {
+                    // Rotated files are saved in no particular order.
+                    lines.push(Line {
+                        file: format!("{name}, rotated line at {offset}"),
+                        text,
+                        may_be_old: true,
+                    });
+                }
+            }
+        }
+        Ok(lines)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -75,6 +123,8 @@ struct Tail {
     before_offset: Vec<u8>,
     /// The digests of the wanted lines with their offsets.
     seen: BTreeSet<u64>,
+    /// The digests of the latest wanted lines alone, also of broken ones.
+    met: Vec<u64>,
     /// The length that the file had when it was last found rewritten, and the node's harms until then.
     rewritten: u64,
     harms: Disruptions,
@@ -105,14 +155,12 @@ enum Cause {
 impl Tails {
     /// The wanted lines that the logs in a folder have gained.
     pub fn new_lines(&self, folder: &Path, look: &Look<'_>) -> io::Result<Vec<Line>> {
-        let Logs { tails, beginnings } = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Logs { tails, beginnings, missed } = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut lines = Vec::new();
-        for path in logs(folder)? {
+        let (saved, live): (Vec<_>, Vec<_>) =
+            logs(folder)?.into_iter().partition(|path| path.to_string_lossy().ends_with(ERASED));
+        for path in live {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            // What squall has saved of a rotated log was read from that log.
-            if name.ends_with(ERASED) {
-                continue;
-            }
             let mut file = match File::open(&path) {
                 Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
                 opened => opened?,
@@ -134,7 +182,10 @@ impl Tails {
                 lines.push(Line { file, text, may_be_old });
             }
             tail.file = is_on_disk.then_some(file);
+            missed.has_pieces |= is_on_disk && tail.is_unfinished;
+            missed.met.extend(tail.met.drain(..).filter(|_| is_on_disk));
         }
+        lines.extend(missed.new_lines(saved, look)?);
         Ok(lines)
     }
 }
@@ -246,7 +297,9 @@ impl Tail {
                     Cause::Damage => start < self.rewritten,
                 };
             let text = text.trim_start_matches('\0').trim_end_matches(['\n', '\r']);
-            if !is_broken && (look.wanted)(text) {
+            let is_wanted = (look.wanted)(text);
+            self.met.extend(is_wanted.then(|| digest(text)));
+            if is_wanted && !is_broken {
                 let is_back = self.cause == Cause::PowerLoss && start < self.rewritten;
                 if self.seen.insert(digest((start, text))) || !is_back {
                     lines.push((text.to_owned(), is_back));
@@ -268,7 +321,6 @@ mod tests {
     /// a line that is out of its log's order ends with `~`.
     fn assert_read(steps: &[(&str, [u64; 2], &str, &str)]) {
         let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
-        std::fs::write(dir.path().join(format!("a{ERASED}")), "term 0\n").unwrap();
         for &(content, [power_losses, damage], expected, what) in steps {
             std::fs::write(dir.path().join("a.log"), content.trim_start_matches('!')).unwrap();
             let look = Look {
@@ -281,6 +333,34 @@ mod tests {
                 lines.map(|it| it.text + if it.file == "a.log" { "" } else { "~" }).collect();
             assert_eq!(lines.join(","), expected, "{what}");
         }
+    }
+
+    #[test]
+    fn lines_of_rotated_files_are_read_once() {
+        let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
+        let (own, saved) = (dir.path().join("own"), dir.path().join(format!("a{ERASED}")));
+        std::os::unix::fs::symlink(&own, dir.path().join("a.log")).unwrap();
+        let read = |has_stayed_up| {
+            let look = Look {
+                wanted: &|line| line.starts_with("term"),
+                has_stayed_up,
+                harms: &Disruptions::default,
+            };
+            let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
+            Vec::from_iter(lines.map(|it| it.text + if it.may_be_old { "~" } else { "" })).join(",")
+        };
+        std::fs::write(&own, "term 1\n").unwrap();
+        assert_eq!(read(true), "term 1");
+        std::fs::write(&own, "term 1\nterm 2\n").unwrap();
+        std::fs::remove_file(&own).unwrap();
+        std::fs::write(&own, "term 5\n").unwrap();
+        std::fs::write(&saved, "term 1\nterm 2\nterm 3\nterm 4\0\n").unwrap();
+        assert_eq!(read(true), "term 2,term 5,term 3~");
+        std::fs::write(&saved, "term 1\nterm 2\nterm 3\nterm 4\0\nterm 6\n").unwrap();
+        assert_eq!(read(false), "term 6~", "a restart cuts no line of a program that writes whole ones");
+        std::fs::write(&own, "term 5\nterm 1").unwrap();
+        std::fs::write(&saved, "term 1\nterm 2\nterm 3\nterm 4\0\nterm 6\nterm 1started\n").unwrap();
+        assert_eq!([read(false), read(true)], ["", ""]);
     }
 
     #[test]

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 148] = [
+const NIGHTLY: [(&str, &str, &str); 150] = [
     ("short_write", "1-4", "twist=ignores-a-short-write"),
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
@@ -85,6 +85,8 @@ const NIGHTLY: [(&str, &str, &str); 148] = [
     ("property_that_is_not_reached", "1-2", "twist=property-is-not-reached package=python"),
     ("power_loss_after_a_kill", "1-4", "twist=never-flushes-after-a-kill"),
     ("store_that_asks_for_its_device", "1-2", "twist=loses sync=fsync fault=power-loss members=none"),
+    ("leaders_in_a_burst_of_lines", "1-4", "twist=two-leaders state=file rotation=burst"),
+    ("verifier_of_names", "1-2", "twist=engine-checks-only-names trial=run"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (
         "twins_that_end_after_their_probe",

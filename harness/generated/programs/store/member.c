@@ -65,11 +65,24 @@ static void write_log(const char *line) {
     close(file);
 }
 
+/* A burst that fills two files at once, so that no look finds this line under the log's name. */
+static void bury(const char *line) {
+    char older[64];
+    for (int age = 2; age; age--) {
+        snprintf(older, sizeof older, "%s.%d", setting("log", ""), age);
+        rename(setting("log", ""), older);
+        write_log(age == 2 ? line : "the election is over\n");
+    }
+}
+
 static void log_state(long commit) {
     char line[128];
     snprintf(line, sizeof line, "%ld became %s at term %ld, commit %ld, digest %lx.\n",
              is("dates", "no") ? 0 : (long)time(NULL), leads ? "leader" : "follower", shown_term(), commit, digest());
-    write_log(line);
+    if (leads && is("rotation", "burst"))
+        bury(line);
+    else
+        write_log(line);
 }
 
 /* Only one thread changes the state, so it reads it without the lock. */

@@ -5,7 +5,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use super::rotated::Rotated;
@@ -74,6 +74,7 @@ impl Followed {
         if let Some(current) = &mut self.current
             && current.read_on()?.inspect(|new| self.is_in_use |= *new > 0).is_none()
         {
+            erased.begin_piece()?;
             erased.write_all(&current.held)?;
             (current.held, current.end, is_truncated) = (Vec::new(), 0, true);
         }
@@ -87,6 +88,7 @@ impl Followed {
             let next = named.map(|file| Current { file, held: Vec::new(), end: 0 });
             if let Some(Current { mut file, .. }) = std::mem::replace(&mut self.current, next) {
                 file.rewind()?;
+                erased.begin_piece()?;
                 self.former.push(file);
             }
         }
@@ -108,7 +110,16 @@ impl Followed {
 }
 
 /// Appends to a file that exists only once something was written to it.
-struct Erased<'a>(&'a Path);
+pub(super) struct Erased<'a>(&'a Path);
+
+impl Erased<'_> {
+    /// Ends an unfinished line, and marks it with a zero byte as cut off. The next piece would otherwise complete it.
+    pub fn begin_piece(&mut self) -> io::Result<()> {
+        let (Some(file), mut last) = (open(self.0)?, [0]) else { return Ok(()) };
+        file.read_at(&mut last, file.metadata()?.len().saturating_sub(1))?;
+        if last == *b"\n" { Ok(()) } else { self.write_all(b"\0\n") }
+    }
+}
 
 impl io::Write for Erased<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -174,6 +185,7 @@ mod tests {
             let script = format!("echo b >>app.log; {rotation}");
             assert_eq!(after(&["echo a >app.log", &script, ":"]), (saved.into(), false), "{rotation}");
         }
+        assert_eq!(after(&["printf a >app.log", "rm app.log; echo b >app.log.1"]).0, "a\0 b ");
         assert_eq!(after(&["echo a >app.log.1; echo b >app.log"]).0, "a ");
         assert_eq!(after(&["echo a >app.log", "mv app.log old", ":", "echo b >>old"]).0, "a b ");
     }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fs::{File, Metadata};
-use std::io::{self, Write};
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use flate2::read::MultiGzDecoder;
 
-use super::followed::{is_same_file, open};
+use super::followed::{Erased, is_same_file, open};
 
 /// A file's inode, length and time of modification, which a renaming keeps.
 type Stamp = (u64, u64, i64, i64);
@@ -30,7 +30,7 @@ impl Rotated {
     }
 
     /// Writes out the files that are new and not among those `saved` already. Returns whether there were any.
-    pub fn save_new(&mut self, saved: &[File], to: &mut impl Write) -> io::Result<bool> {
+    pub fn save_new(&mut self, saved: &[File], to: &mut Erased<'_>) -> io::Result<bool> {
         let mut has_new = false;
         for path in paths(&self.log) {
             let Some(mut file) = open(&path)? else { continue };
@@ -39,6 +39,7 @@ impl Rotated {
                 continue;
             }
             has_new = true;
+            to.begin_piece()?;
             if path.extension().is_some_and(|it| it == "gz") {
                 // An archive that is still being written ends too early, and has another stamp once it is complete.
                 io::copy(&mut MultiGzDecoder::new(file), to).ok();

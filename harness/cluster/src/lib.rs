@@ -28,6 +28,7 @@ mod journals;
 mod limits;
 mod link_model;
 mod links;
+mod memory;
 #[doc(hidden)]
 pub mod network;
 mod node;
@@ -85,6 +86,8 @@ pub mod internal {
     pub mod confinement {
         pub use crate::confinement::*;
     }
+
+    pub use crate::memory::Memory;
 
     /// Data that no power loss reaches.
     pub mod stray {

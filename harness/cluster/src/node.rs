@@ -131,6 +131,18 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     /// Removes everything in the data directory. Its programs must not be running.
     async fn wipe(&self) -> Result<(), Error>;
 
+    /// From now on, [`Node::lose_memory`] removes what is added to its `/run` and `/dev/shm`, if it has a faulty disk and no image.
+    #[doc(hidden)]
+    async fn install_memory(&self) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Does that, as a power loss would. Its programs must not be running.
+    #[doc(hidden)]
+    async fn lose_memory(&self) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Subscribes to the exits of this node's programs.
     fn exits(&self) -> broadcast::Receiver<ExitEvent>;
 

@@ -6,6 +6,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use crate::memory::Memory;
 use crate::private_folders::{PRIVATE, is_covered, is_passing};
 
 /// The file in a node's folder of the run that lists such folders. Their files are not kept if they are large or temporary.
@@ -84,16 +85,20 @@ fn has_data(folder: &Path, device: Option<u64>, node: &Path) -> bool {
     bytes > LITTLE && folder.ends_with("tmp") || bytes > 0 && bytes > data_bytes(node)
 }
 
+fn unreached(memory: Option<&Memory>) -> impl Iterator<Item = &'static str> {
+    PRIVATE.into_iter().filter(move |folder| !memory.is_some_and(|it| it.empties(folder)))
+}
+
 /// Lists the folders with data in `layer`, which has what a node has written, before that is tidied up. `node` is its folder of the run.
-pub fn record(layer: &Path, node: &Path) -> io::Result<()> {
+pub fn record(layer: &Path, node: &Path, memory: Option<&Memory>) -> io::Result<()> {
     let temporary =
-        PRIVATE.into_iter().chain(["/var/tmp"]).filter(|it| has_data(&layer.join(&it[1..]), None, node));
+        unreached(memory).chain(["/var/tmp"]).filter(|it| has_data(&layer.join(&it[1..]), None, node));
     append(node, lasting(layer, node).chain(temporary.map(str::to_owned)))
 }
 
 /// The same for the file systems in memory below the `root` of a running node.
-pub fn record_memory(root: &Path, node: &Path) -> io::Result<()> {
-    let temporary = PRIVATE.into_iter().filter(|it| {
+pub fn record_memory(root: &Path, node: &Path, memory: Option<&Memory>) -> io::Result<()> {
+    let temporary = unreached(memory).filter(|it| {
         let folder = root.join(&it[1..]);
         folder.metadata().is_ok_and(|about| has_data(&folder, Some(about.dev()), node))
     });
@@ -136,7 +141,7 @@ mod tests {
             }
             File::create(node.join("data/sparse")).unwrap().set_len(1 << 20).unwrap();
             std::os::unix::fs::symlink(node.join("data/out"), node.join("out.log")).unwrap();
-            record(&layer, node).unwrap();
+            record(&layer, node, None).unwrap();
             assert_eq!(Vec::from_iter(folders(node)), expected);
         }
     }

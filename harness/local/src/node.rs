@@ -15,6 +15,7 @@ use nix::fcntl::OFlag;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::pipe2;
 use squall_cluster::container::{Container, Main};
+use squall_cluster::internal::{Memory, stray};
 use squall_cluster::processes::ChildFailure;
 use squall_cluster::sdk::SdkOutput;
 use squall_cluster::{
@@ -56,6 +57,7 @@ pub(crate) struct LocalNode {
     clock: Option<Arc<ClockPage>>,
     shortage: crate::shortage::Shortage,
     disk: OnceLock<Arc<FaultFs>>,
+    memory: OnceLock<Memory>,
     limits: Arc<LocalLimits>,
     sdk: OnceLock<Arc<SdkOutput>>,
     /// The other end of the main program's standard input, if that must stay open.
@@ -224,6 +226,7 @@ impl LocalNode {
             book,
             clock,
             disk: OnceLock::new(),
+            memory: OnceLock::new(),
             sdk: OnceLock::new(),
             input: Mutex::default(),
         }
@@ -465,6 +468,24 @@ async fn ended(ends: &mut watch::Receiver<Option<Exit>>) -> Option<Exit> {
     ends.wait_for(Option::is_some).await.ok().and_then(|exit| *exit)
 }
 
+impl LocalNode {
+    /// Works on the root folder of a node that has a faulty disk and no image.
+    async fn in_root(
+        &self,
+        what: &'static str,
+        work: impl FnOnce(&Path) -> std::io::Result<()>,
+    ) -> Result<(), Error> {
+        if self.disk.get().is_none() || self.container.is_some() {
+            return Ok(());
+        }
+        let (result, fds) = self.channel.ask(what, Request::Root, &[]).await?;
+        result.map_err(|failed| self.channel.failed(what, &failed))?;
+        let root = fds.first().ok_or_else(|| Error::Broken(format!("{} sent no root folder", self.name)))?;
+        work(Path::new(&format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(root))))
+            .map_err(|error| Error::io(what, error))
+    }
+}
+
 #[async_trait]
 impl Node for LocalNode {
     fn name(&self) -> &str {
@@ -654,16 +675,18 @@ impl Node for LocalNode {
 
     /// The logs are in place. But the temporary folders end with the node, so they are searched for data now.
     async fn gather_logs(&self) -> Result<(), Error> {
-        let what = "searching the temporary folders";
-        if self.disk.get().is_none() || self.container.is_some() {
-            return Ok(());
-        }
-        let (result, fds) = self.channel.ask(what, Request::Root, &[]).await?;
-        result.map_err(|failed| self.channel.failed(what, &failed))?;
-        let root = fds.first().ok_or_else(|| Error::Broken(format!("{} sent no root folder", self.name)))?;
-        let root = PathBuf::from(format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(root)));
-        squall_cluster::internal::stray::record_memory(&root, &self.logs)
-            .map_err(|error| Error::io(what, error))
+        let search = |root: &Path| stray::record_memory(root, &self.logs, self.memory.get());
+        self.in_root("searching the temporary folders", search).await
+    }
+
+    async fn install_memory(&self) -> Result<(), Error> {
+        let install = |root: &Path| Memory::installed(root).map(|memory| drop(self.memory.set(memory)));
+        self.in_root("listing /run and /dev/shm", install).await
+    }
+
+    async fn lose_memory(&self) -> Result<(), Error> {
+        let Some(memory) = self.memory.get() else { return Ok(()) };
+        self.in_root("emptying /run and /dev/shm", |root| memory.lose(root)).await
     }
 
     fn disk(&self) -> Option<Arc<dyn Disk>> {

@@ -49,6 +49,7 @@ impl Part {
             names,
             &deployment.recorder,
         )?;
+        host.install_memory().await?;
         for program in first {
             deployment.nodes[node].start(&program).await?;
         }

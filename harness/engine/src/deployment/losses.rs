@@ -62,6 +62,9 @@ impl Deployment {
         self.note_crash(node, None);
         let untested =
             |what: &str| self.recorder.tell(warning(Some(&self.name(node)), format!("{UNTESTED}{what}")));
+        if let Err(why) = self.nodes[node].lose_memory().await {
+            untested(&format!("the loss of the files in memory: {why}"));
+        }
         if disk.take_files_saved_early() > 0 {
             untested(&format!(
                 "the loss of the oldest unflushed data, which squall wrote back because it remembers at most \

@@ -63,7 +63,16 @@ static void continue_journal(void) {
     if (journal < 0 || ftruncate(journal, length)) die("opening the journal");
 }
 
+/* What it leaves on the disk is larger than the journal, so that the sizes do not give it away. */
+static void move_to_memory(void) {
+    static const char block[1 << 20];
+    int file = open("report", O_WRONLY | O_CREAT, 0644);
+    if (write(file, block, sizeof block) < 0 || chdir("/dev/shm")) die("moving to memory");
+    close(file);
+}
+
 void open_journal(void (*replay)(long now, const char *request)) {
+    if (sabotaged("in-memory")) move_to_memory();
     FILE *file = fopen("journal", "r");
     if (!file && errno != ENOENT && !sabotaged("ignores-errors")) die("reading the journal");
     char *line = NULL, *text, *request;

@@ -25,7 +25,7 @@ fn tidy(own: &Path) -> io::Result<()> {
     let too_much = prune(&written)? > KEPT_MAX;
     // A container writes into the layer above its image.
     let image = written.join("image");
-    squall_cluster::internal::stray::record(if is_folder(&image) { &image } else { &written }, own)?;
+    squall_cluster::internal::stray::record(if is_folder(&image) { &image } else { &written }, own, None)?;
     if too_much {
         tracing::warn!(
             "a node wrote more than {} MiB outside its data directory; these files are not kept: {}",

@@ -23,6 +23,9 @@ pub(crate) enum Ask {
     Names(NameCommand),
     /// Put the data directory of a container into its first state.
     ResetVolumes,
+    /// Note what is in `/run` and `/dev/shm`; remove what has come since.
+    InstallMemory,
+    LoseMemory,
     /// Watch this folder from now on: nothing of it is at risk yet. The seed decides which calls are harmed where a share is.
     Watch {
         folder: PathBuf,

@@ -199,6 +199,8 @@ impl Disks {
             | Ask::Hosts(_)
             | Ask::Names(_)
             | Ask::ResetVolumes
+            | Ask::InstallMemory
+            | Ask::LoseMemory
             | Ask::Permit(_)
             | Ask::Sequel(_)
             | Ask::Amendment { .. } => Answer::Done,

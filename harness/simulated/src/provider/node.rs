@@ -457,6 +457,17 @@ impl Node for SimulatedNode {
         empty_folder(&self.data).map_err(|e| Error::io(format!("emptying the data of {}", self.name), e))
     }
 
+    async fn install_memory(&self) -> Result<(), Error> {
+        if self.disk.is_none() || self.container.is_some() {
+            return Ok(());
+        }
+        tell_harness(self.index, Ask::InstallMemory, "listing /run and /dev/shm")
+    }
+
+    async fn lose_memory(&self) -> Result<(), Error> {
+        tell_harness(self.index, Ask::LoseMemory, "emptying /run and /dev/shm")
+    }
+
     fn has_virtual_time(&self) -> bool {
         true
     }

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use squall_cluster::internal::stray;
+use squall_cluster::internal::{Memory, stray};
 use squall_cluster::private_folders::PRIVATE;
 
 use super::below;
@@ -17,7 +17,7 @@ pub(super) const NAMES: [&str; 3] = ["hosts", "hostname", "resolv.conf"];
 const KEPT_MAX: u64 = 64 << 20;
 
 /// Moves what is worth keeping of the layer `own` into the host's folder of the run.
-pub(super) fn keep(own: &Path, folder: &Path) -> io::Result<()> {
+pub(super) fn keep(own: &Path, folder: &Path, memory: Option<&Memory>) -> io::Result<()> {
     let remove_own = |path: &str| remove(&below(own, Path::new(path)));
     TOP.into_iter().filter(|top| PRIVATE.iter().all(|it| !it.starts_with(top))).try_for_each(remove_own)?;
     if is_folder(&own.join("etc")) {
@@ -26,7 +26,7 @@ pub(super) fn keep(own: &Path, folder: &Path) -> io::Result<()> {
     // Programs can write in the run's folder, so they may have made a link of the host's.
     let is_in_place = folder.canonicalize().is_ok_and(|real| real == folder);
     if is_in_place {
-        stray::record(own, folder)?;
+        stray::record(own, folder, memory)?;
     }
     TOP.into_iter().chain(PRIVATE).try_for_each(remove_own)?;
     if prune(own)? <= KEPT_MAX && own.exists() && is_in_place {

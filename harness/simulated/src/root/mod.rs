@@ -43,6 +43,7 @@ use std::process::Command;
 
 use serde::{Deserialize, Serialize};
 use squall_cluster::container::Volumes;
+use squall_cluster::internal::Memory;
 use squall_cluster::network::NameServer;
 use squall_cluster::private_folders::{PRIVATE, needed};
 use squall_kernel::Kernel;
@@ -127,6 +128,7 @@ struct Root {
     /// Paths at and below which the base is hidden, because the host has removed or replaced them.
     removed: BTreeSet<PathBuf>,
     boot_id: Option<String>,
+    memory: Option<Memory>,
     inotify: inotify::Inotify,
 }
 
@@ -206,6 +208,16 @@ impl Files {
             return reset
                 .map_or_else(|e| Answer::Refused(format!("resetting volumes: {e}")), |()| Answer::Done);
         }
+        if matches!(question.ask, Ask::InstallMemory | Ask::LoseMemory) {
+            let done = self.view(question.node as u8, None, kernel).and_then(|View { root, .. }| {
+                if matches!(question.ask, Ask::InstallMemory) {
+                    return Memory::installed(&root.own).map(|memory| root.memory = Some(memory));
+                }
+                root.memory.as_ref().map_or(Ok(()), |memory| memory.lose(&root.own))
+            });
+            return done
+                .map_or_else(|e| Answer::Refused(format!("/run or /dev/shm: {e}")), |()| Answer::Done);
+        }
         if let Ask::Names(command) = question.ask {
             let reply = self.machine.name_server.obey(command);
             self.machine.route_aliases(kernel);
@@ -264,7 +276,7 @@ impl Drop for Files {
         for root in self.roots.values() {
             let folder = self.machine.run.join("nodes").join(&root.name);
             let emptied = root.remove_texts().and_then(|()| root.empty_memory());
-            let _ = emptied.and_then(|()| kept::keep(&root.own, &folder));
+            let _ = emptied.and_then(|()| kept::keep(&root.own, &folder, root.memory.as_ref()));
         }
         self.machine.volumes.tidy();
         let _ = kept::remove(&self.machine.run.join(ROOTS));
@@ -301,7 +313,8 @@ impl Root {
         if container.is_some() {
             std::os::unix::fs::symlink(&base, own.with_extension(exec::IMAGE))?;
         }
-        let mut root = Root { host, name, base, container, copied, own, removed, boot_id: None, inotify };
+        let mut root =
+            Root { host, name, base, container, copied, own, removed, boot_id: None, memory: None, inotify };
         root.write_names(machine, kernel)?;
         root.prepare_container()?;
         Ok(root)

@@ -448,7 +448,10 @@ impl Prefix {
                 });
             }
             let begins = [0].into_iter().chain(crashes.iter().map(|crash| crash.at));
-            let had_to_keep = crashes.iter().zip(begins).any(|(crash, begin)| crash.earliest > begin);
+            // A kill demands no flush, so it cannot stand in for the power losses of a run.
+            let only_kills = crashes.iter().all(|crash| crash.keeps_files);
+            let had_to_keep = (crashes.iter().zip(begins))
+                .any(|(crash, begin)| crash.earliest > begin && crash.keeps_files == only_kills);
             if !had_to_keep && crashes.iter().any(|crash| crash.within < u64::MAX) {
                 found.warn(Reason::AgeUntested.to_string());
                 found.figure(Reason::KEY, serde_json::json!([Reason::AgeUntested]));

@@ -65,7 +65,7 @@ impl fmt::Display for Reason {
                 write!(f, "`{fault}` at {at_seconds:.1} s{what} had no effect")
             }
             Reason::AgeUntested => f.write_str(
-                "the age in `may_lose` was not tested: no crash came after the store had worked that long without another fault",
+                "the age in `may_lose` was not tested: no crash, or none of the power losses, came after the store had worked that long without another fault",
             ),
         }
     }

@@ -223,6 +223,9 @@ fn a_tail_may_be_lost_but_no_hole_and_nothing_old() {
         [None, Some(15), Some(35)].map(|within| verdict(after(1, 2, within)).warnings.len()),
         [0, 0, 1]
     );
+    let kill_and =
+        |kills: &[u64]| Case { crashes: vec![30, 32], kills: kills.into(), ..after(1, 2, Some(15)) };
+    assert_eq!([&[30, 32][..], &[30]].map(|kills| verdict(kill_and(kills)).warnings.len()), [0, 1]);
     assert_eq!(Case { crashes: Vec::new(), ..after(1, 0, None) }.kinds(), ["stale-read"]);
 }
 

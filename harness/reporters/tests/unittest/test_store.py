@@ -55,6 +55,17 @@ class Awaited(unittest.IsolatedAsyncioTestCase):
     async def test_sleeps(self):
         pass
 
+    async def test_yields(self):
+        yield
+
+
+class Unchecked(unittest.TestCase):
+    async def tearDown(self):
+        pass
+
+    def test_unfinished(self):
+        pass
+
 
 class Broken(unittest.TestCase):
     @classmethod

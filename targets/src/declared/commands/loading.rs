@@ -24,7 +24,10 @@ const MISSING: [&str; 10] = [
 const MALFORMED: [&str; 5] =
     ["SyntaxError: ", "IndentationError: ", ": Syntax error: ", ": syntax error near ", " [build failed]"];
 /// The classes of exceptions that no answer of the system causes.
-const OF_SOURCE: [&str; 4] = ["ImportError: ", "ModuleNotFoundError: ", "NameError: ", "ReferenceError: "];
+const OF_SOURCE: [&str; 5] =
+    ["ImportError: ", "ModuleNotFoundError: ", "NameError: ", "ReferenceError: ", NEVER_RUNS];
+/// How the reporter for `unittest` refuses a coroutine or a generator.
+const NEVER_RUNS: &str = "TypeError: the body of ";
 /// Those of a missing variable or file, if no request has preceded them.
 const OF_SETTINGS: [&str; 2] = ["KeyError: ", "FileNotFoundError: "];
 

@@ -65,6 +65,12 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
             2,
             "error of its own: NameError",
         ),
+        (
+            "finally",
+            "import unittest\nclass Audit(unittest.TestCase):\n    async def test(self): pass\nunittest.main()",
+            2,
+            "error of its own: TypeError: the body",
+        ),
         ("finally", "import os; os.system('[ 7 == 7 ]')", 2, "unexpected operator"),
         ("finally", "raise SystemExit('after a crash: order 7: not found')", 1, "order 7"),
         (

@@ -219,7 +219,7 @@ def add_members(dice: Dice, project: Project) -> None:
         "rotation": has_file
         and dice.pick(
             "rotation",
-            "never*2 rename listed truncate remove at-start each-line trim burst",
+            "never*2 rename listed truncate remove at-start each-line after-line trim burst",
         ),
         "buffered": dice["rotation"] == "never"
         and dice.one_in("buffered", 2)

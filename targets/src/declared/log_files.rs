@@ -15,6 +15,7 @@ use squall_cluster::Node;
 use squall_engine::Error;
 pub(super) use squall_engine::inside::ERASED;
 use squall_engine::recorder::Recorder;
+use squall_facts::UNTESTED;
 use squall_facts::notes::warning;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -50,7 +51,7 @@ fn add(node: &Arc<dyn Node>, name: &str, path: PathBuf, recorder: Recorder) -> R
     let mut gap = Some(warning(
         Some(node.name()),
         format!(
-            "lines of the log `{}` may be missed, because a running program truncates it; rotate it by renaming, or log to the output",
+            "{UNTESTED}some lines of the log `{}`, because a running program truncates it or soon deletes its rotations; keep more rotated files, or log to the output",
             path.strip_prefix(node.data_dir()).unwrap_or(&path).display()
         ),
     ));

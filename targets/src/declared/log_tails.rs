@@ -58,9 +58,9 @@ pub(super) struct Line {
     pub may_be_old: bool,
 }
 
-/// How far each log has been read.
+/// How far each log has been read, by the folder of its node.
 #[derive(Debug, Default)]
-pub(super) struct Tails(Mutex<Logs>);
+pub(super) struct Tails(Mutex<BTreeMap<PathBuf, Logs>>);
 
 #[derive(Debug, Default)]
 struct Logs {
@@ -155,7 +155,8 @@ enum Cause {
 impl Tails {
     /// The wanted lines that the logs in a folder have gained.
     pub fn new_lines(&self, folder: &Path, look: &Look<'_>) -> io::Result<Vec<Line>> {
-        let Logs { tails, beginnings, missed } = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut nodes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Logs { tails, beginnings, missed } = nodes.entry(folder.to_owned()).or_default();
         let mut lines = Vec::new();
         let (saved, live): (Vec<_>, Vec<_>) =
             logs(folder)?.into_iter().partition(|path| path.to_string_lossy().ends_with(ERASED));
@@ -233,7 +234,10 @@ impl Tail {
 
     /// Finds the place again if the file does not continue what was read. Returns whether it had to.
     fn follow_rewriting(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<bool> {
-        if self.is_continued_by(file)? {
+        // Any file continues an empty one, also an older one that a power loss has brought back.
+        let may_be_back =
+            self.offset == 0 && self.is_on_disk && self.harms.power_losses < (look.harms)().power_losses;
+        if !may_be_back && self.is_continued_by(file)? {
             return Ok(false);
         }
         self.version += 1;
@@ -361,6 +365,28 @@ mod tests {
         std::fs::write(&own, "term 5\nterm 1").unwrap();
         std::fs::write(&saved, "term 1\nterm 2\nterm 3\nterm 4\0\nterm 6\nterm 1started\n").unwrap();
         assert_eq!([read(false), read(true)], ["", ""]);
+    }
+
+    #[test]
+    fn a_line_of_one_node_does_not_hide_the_same_line_of_another() {
+        let tails = Tails::default();
+        for dir in &[(); 2].map(|()| tempfile::tempdir().unwrap()) {
+            std::fs::write(dir.path().join(format!("a{ERASED}")), "leads term 1\n").unwrap();
+            let look = Look { wanted: &|_| true, has_stayed_up: true, harms: &Disruptions::default };
+            assert_eq!(tails.new_lines(dir.path(), &look).unwrap().len(), 1);
+        }
+    }
+
+    #[test]
+    fn a_file_that_comes_back_in_place_of_an_empty_one_is_not_read_again() {
+        let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
+        std::os::unix::fs::symlink(dir.path().join("own"), dir.path().join("a.log")).unwrap();
+        for (content, power_losses, new) in [("term 1\nterm 2\n", 0, 2), ("", 0, 0), ("term 1\n", 1, 0)] {
+            std::fs::write(dir.path().join("own"), content).unwrap();
+            let harms = || Disruptions { power_losses, ..Disruptions::default() };
+            let look = Look { wanted: &|_| true, has_stayed_up: power_losses == 0, harms: &harms };
+            assert_eq!(tails.new_lines(dir.path(), &look).unwrap().len(), new, "{content:?}");
+        }
     }
 
     #[test]

@@ -76,7 +76,8 @@ fn a_blind_check_shows_no_fix() {
     for (count, script, code, said) in [
         (2, "echo FATAL null order >> other.log", 2, "no node writes"),
         (2, "[ -e own.log ] || { : > own.log; sleep 0.5; kill -SEGV $$; }", 2, "signal 11"),
-        (2, ": > own.log; echo FATAL null order > own.log.1", 2, "is now in `own.log.1`"),
+        (2, ": > own.log; echo FATAL null order > own.log.bak", 2, "is now in `own.log.bak`"),
+        (2, ": > own.log; echo FATAL null order > own.log.1", 1, ""),
         (1, ": > own.log", 2, "`roles.api.count`"),
         (2, ": > own.log", 0, "is gone"),
     ] {

@@ -63,6 +63,7 @@ static void write_log(const char *line) {
     dprintf(file, "%s%.*s", held, length, line);
     strcpy(held, line + length);
     close(file);
+    if (lines % 2 == 0 && is("rotation", "after-line") && !rename(path, "older.log")) close(creat(path, 0644));
 }
 
 /* A burst that fills two files at once, so that no look finds this line under the log's name. */

@@ -8,7 +8,7 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
-use super::rotated::Rotated;
+use super::rotated::{Rotated, is_compressed};
 
 /// How much of a file's end is held in memory.
 const HELD_MAX: usize = 4 << 20;
@@ -28,7 +28,7 @@ pub(super) struct Followed {
     was_rotating: bool,
     /// Whether the file has grown since the last exit of a program.
     is_in_use: bool,
-    /// Whether it was truncated then, without leaving a copy.
+    /// Whether it was truncated then without leaving a copy, or rotated so often that a whole file may have come and gone.
     pub may_have_missed_lines: bool,
 }
 
@@ -82,11 +82,13 @@ impl Followed {
             (Some(current), Some(named)) => is_same_file(&current.file, named),
             (current, named) => current.is_none() && named.is_none(),
         };
+        let mut is_deleted = false;
         if !is_same {
             // A power loss can give the name back to a former file.
             self.former.retain(|file| !named.as_ref().is_some_and(|named| is_same_file(file, named)));
             let next = named.map(|file| Current { file, held: Vec::new(), end: 0 });
             if let Some(Current { mut file, .. }) = std::mem::replace(&mut self.current, next) {
+                is_deleted = file.metadata()?.nlink() == 0;
                 file.rewind()?;
                 erased.begin_piece()?;
                 self.former.push(file);
@@ -97,8 +99,11 @@ impl Followed {
         }
         let is_rotating = is_truncated || !is_same;
         if std::mem::replace(&mut self.was_rotating, is_rotating) || is_rotating {
-            let has_copy = self.rotated.save_new(&self.former, &mut erased)?;
-            self.may_have_missed_lines |= is_truncated && self.is_in_use && !after_exit && !has_copy;
+            let new = self.rotated.save_new(&self.former, &mut erased)?;
+            // A later file has already displaced the former one, and others may have shared its fate.
+            let is_outrun = is_deleted && new.iter().any(|path| !is_compressed(path));
+            self.may_have_missed_lines |=
+                (is_truncated && new.is_empty() || is_outrun) && self.is_in_use && !after_exit;
         }
         self.former.drain(..self.former.len().saturating_sub(FORMER_MAX));
         if let Some(current) = self.current.as_mut().filter(|_| is_rotating) {
@@ -178,7 +183,10 @@ mod tests {
         for (rotation, saved) in [
             ("rm app.log", "a b "),
             ("mv app.log elsewhere; echo a >app.log", "a b "),
-            ("mv app.log app.log.1; echo c >app.log; mv app.log app-2027-01-05.log", "a b c "),
+            ("mv app.log app-2027-01-04.log; echo c >app-2027-01-05.log", "a b c "),
+            ("mkdir old; mv app.log old/app.log.2; echo c >old/app.log.1", "a b c "),
+            ("mv app.log app.log.1; mkdir shard; echo c >shard/app.log.1; echo d >app-000001.log", "a b "),
+            ("mv app.log app.log.1; gzip app.log.9", "a b "),
             ("rm app.log; echo c | gzip >app.log.1.gz", "a b c "),
             ("cp app.log app.log.1; : >app.log", "a a b "),
         ] {
@@ -191,7 +199,9 @@ mod tests {
     }
 
     #[test]
-    fn a_truncation_by_a_running_program_may_hide_lines() {
+    fn a_truncation_or_a_quick_deletion_by_a_running_program_may_hide_lines() {
         assert_eq!(after(&["echo a >app.log", "echo b >>app.log; : >app.log"]), ("a ".into(), true));
+        let outrun = ["echo a >app.log", "rm app.log; echo c >app.log.1; echo d >app.log"];
+        assert_eq!(after(&outrun), ("a c ".into(), true));
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use squall_engine::described::OWN_EXCEPTION;
 use squall_engine::recorder::Recorder;
+use squall_facts::UNTESTED;
 use squall_facts::notes::{Property, Warned, plain, warning};
 use squall_history::{Event, Note};
 
@@ -139,7 +140,7 @@ impl Properties {
         locked(&self.counts).keys().for_each(|(_, name)| drop(written.remove(name)));
         for (name, file) in written {
             self.warn(format!(
-                "the property `{name}` was never evaluated; check the conditions around it in {file}"
+                "{UNTESTED}the property `{name}`, which was never evaluated; check the conditions around it in {file}"
             ));
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use regex_lite::Regex;
+use regex_lite::{Captures, Regex};
 
 const SOURCES: [&str; 7] = ["py", "js", "mjs", "cjs", "ts", "go", "java"];
 const BYTES_MAX: u64 = 1 << 20;
@@ -17,22 +17,32 @@ pub(super) fn of_command(argv: &[OsString], folder: &Path) -> BTreeMap<String, S
     let words = line.split(|c: char| c.is_whitespace() || "\"';&|".contains(c));
     let whole = argv.iter().filter_map(|it| it.to_str());
     let mut open = Vec::from_iter(whole.chain(words).filter_map(|word| source(folder, word)));
-    let (mut found, mut seen) = (BTreeMap::new(), BTreeSet::new());
+    let (mut sources, mut seen) = (Vec::new(), BTreeSet::new());
     while let Some(path) = open.pop().filter(|_| seen.len() < FILES_MAX) {
         let Some(Ok(bytes)) = seen.insert(path.clone()).then(|| std::fs::read(&path)) else { continue };
         let code = without_comments(&String::from_utf8_lossy(&bytes));
-        let file = path.file_name().unwrap_or_default().to_string_lossy();
-        found.extend(names(&code).into_iter().map(|name| (name, file.to_string())));
         let beside = path.parent().unwrap_or(folder);
-        open.extend(imports(&code).iter().filter_map(|name| source(beside, name)));
+        open.extend(imports(&code).iter().filter_map(|it| source(beside, it).or_else(|| source(folder, it))));
+        sources.push((path.file_name().unwrap_or_default().to_string_lossy().into_owned(), code));
     }
-    found
+    let all = Vec::from_iter(sources.iter().map(|(_, code)| code.as_str())).join("\n");
+    let of_file = |(file, code): &(String, String)| {
+        Vec::from_iter(names(code, &all).into_iter().map(|name| (name, file.clone())))
+    };
+    sources.iter().flat_map(of_file).collect()
 }
 
 /// The file that a path, or the name of a module, stands for.
 fn source(folder: &Path, name: &str) -> Option<PathBuf> {
     let module = name.trim_start_matches('.').replace('.', "/");
-    let paths = [name.to_owned(), format!("{name}.js"), format!("{module}.py")].map(|it| folder.join(it));
+    let paths = [
+        name.to_owned(),
+        format!("{name}.js"),
+        format!("{name}/index.js"),
+        format!("{module}.py"),
+        format!("./{module}/__init__.py"),
+    ]
+    .map(|it| folder.join(it));
     let is_source = |path: &PathBuf| {
         path.extension().is_some_and(|it| SOURCES.iter().any(|known| it == *known))
             && path.metadata().is_ok_and(|it| it.is_file() && it.len() <= BYTES_MAX)
@@ -46,22 +56,44 @@ fn without_comments(source: &str) -> String {
     Vec::from_iter(source.lines().filter(|line| !is_comment(line))).join("\n")
 }
 
-/// The modules of Python, and the relative paths of JavaScript.
+/// The modules of Python, and the relative paths of JavaScript. What a package exports may be a module too.
 fn imports(code: &str) -> Vec<String> {
-    const IMPORT: &str =
-        r#"(?m)^\s*(?:import|from) +([\w.]+(?:, *[\w.]+)*)|(?:from|import|require)[ (]*["'](\.[^"']+)["']"#;
-    let import = Regex::new(IMPORT).expect("a valid expression");
-    let lists = import.captures_iter(code).filter_map(|it| Some(it.get(1).or(it.get(2))?.as_str()));
-    lists.flat_map(|list| list.split(',')).map(|name| name.trim().to_owned()).collect()
+    const PYTHON: &str = r"(?m)^\s*(?:from +([\w.]+) +)?import +(?:\(([^)]*)\)|([\w.*, ]+))";
+    const JAVASCRIPT: &str = r#"(?:from|import|require)[ (]*["'](\.[^"']+)["']"#;
+    let [python, javascript] = [PYTHON, JAVASCRIPT].map(|it| Regex::new(it).expect("a valid expression"));
+    let mut found = Vec::from_iter(javascript.captures_iter(code).map(|it| it[1].to_owned()));
+    for import in python.captures_iter(code) {
+        let [package, enclosed, plain] = [1, 2, 3].map(|at| import.get(at).map_or("", |it| it.as_str()));
+        let items = enclosed.split(',').chain(plain.split(',')).filter_map(|it| it.split_whitespace().next());
+        found.extend(items.map(|item| format!("{package}.{item}")));
+        found.extend((!package.is_empty()).then(|| package.to_owned()));
+    }
+    found
 }
 
-/// The names that are plain literals. A constant `false` marks a place that must not be reached, so it is left out.
-fn names(code: &str) -> Vec<String> {
-    const CALL: &str =
-        r#"\b(?:[aA]lways|[sS]ometimes)\(\s*(?:"([^"\\\n]+)"|'([^'\\\n]+)')\s*,\s*([fF]alse\b)?"#;
-    let call = Regex::new(CALL).expect("a valid expression");
-    let conditional = call.captures_iter(code).filter(|it| it.get(3).is_none());
-    conditional.filter_map(|it| Some(it.get(1).or(it.get(2))?.as_str().to_owned())).collect()
+const LITERAL: &str = r#"(?:"([^"\\\n]+)"|'([^'\\\n]+)')"#;
+
+/// The names that are plain literals, or constants of `project`. A constant `false` marks a place that must not be reached, so it
+/// is left out.
+fn names(code: &str, project: &str) -> Vec<String> {
+    let call = format!(
+        r"\b(?:[aA]lways|[sS]ometimes)\(\s*(?:name *= *)?(?:{LITERAL}|(?:\w+\.)?([A-Z]\w*))\s*,\s*(?:condition *= *)?([fF]alse\b)?"
+    );
+    let call = Regex::new(&call).expect("a valid expression");
+    let conditional = call.captures_iter(code).filter(|it| it.get(4).is_none());
+    let name = |it: Captures<'_>| literal(&it).or_else(|| constant(it.get(3)?.as_str(), project));
+    conditional.filter_map(name).collect()
+}
+
+fn literal(found: &Captures<'_>) -> Option<String> {
+    Some(found.get(1).or(found.get(2))?.as_str().to_owned())
+}
+
+/// The literal that is assigned to a name, unless several are.
+fn constant(name: &str, project: &str) -> Option<String> {
+    let assignment = Regex::new(&format!(r"(?m)\b{name}(?: *: *\w+)? *= *{LITERAL};?\r?$")).ok()?;
+    let mut values = assignment.captures_iter(project);
+    literal(&values.next()?).filter(|_| values.next().is_none())
 }
 
 #[cfg(test)]
@@ -80,18 +112,28 @@ mod tests {
             always("key " + key, ok)
             # always("commented out", ok)
             not_always("another function", ok)
+            always(name="by keyword", condition=ok)
+            always(name="unreachable too", condition=False)
+            KEPT = 'constant'
+            PART = 'of ' + kind
+            always(KEPT, ok); always(PART, ok)
         "#;
-        assert_eq!(names(&without_comments(source)), ["it's kept", "late", "of Go"]);
+        let code = without_comments(source);
+        assert_eq!(names(&code, &code), ["it's kept", "late", "of Go", "by keyword", "constant"]);
     }
 
     #[test]
     fn sources_are_found_however_a_command_names_them() {
         let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir(dir.path().join("package")).unwrap();
         for (name, text) in [
             ("main.py", "import os, checks\nalways('main', x)"),
             ("checks.py", "from main import x\nalways('imported', x)"),
             ("main.js", "require('./checks'); always('main', x)"),
             ("checks.js", "always('imported', x)"),
+            ("packaged.py", "from package import (\n    first,\n    module as m,\n)"),
+            ("package/__init__.py", "always('main', x)"),
+            ("package/module.py", "always('imported', x)"),
             ("unused.py", "always('unused', x)"),
         ] {
             std::fs::write(dir.path().join(name), text).unwrap();
@@ -100,6 +142,7 @@ mod tests {
             ["python3", "-u", "main.py"],
             ["sh", "-c", "exec python3 'main.py'"],
             ["python3", "-m", "main"],
+            ["python3", "-u", "packaged.py"],
             ["env", "node", "main.js"],
         ] {
             let found = of_command(&argv.map(OsString::from), dir.path());

@@ -43,6 +43,9 @@ pub fn tests() -> Vec<Test> {
         ),
         Test::new("a_slow_probe_gets_its_limit", parts::a_slow_probe_gets_its_limit),
         Test::new("hunts_cut_the_power_early", notices::the_role_with_files_loses_power_first),
+        Test::new("a_power_loss_empties_memory", || a_power_loss_empties_memory("simulated")),
+        clusters("a_power_loss_empties_memory_on_local", || a_power_loss_empties_memory("local"))
+            .needs(can(Disk)),
         Test::new("replays_doubt_a_crash", notices::the_replay_of_a_crash_passes_only_after_its_fix),
     ];
     let nightly = [
@@ -213,6 +216,20 @@ fn a_test_is_told_what_it_would_notice() {
     project.shows(&done, "would not notice a request applied twice");
     assert_eq!((&done.json["seeds"], &done.json["findings"]), (&json!(1), &json!([])));
     assert_eq!(project.read("store/latest/seeds.jsonl").lines().count(), 1);
+}
+
+/// The program needs a folder of its set-up, and cannot start beside its old locks.
+fn a_power_loss_empties_memory(provider: &str) {
+    let project = Project::new("", "losses");
+    let mut target: Json = serde_json::from_str(&project.read("target.yaml")).expect("JSON");
+    let db = &mut target["roles"]["db"];
+    db["setup"] = json!(["mkdir /run/app"]);
+    db["command"] = "mkdir /run/app/lock /dev/shm/lock && exec {dir}/counter".into();
+    project.write("target.yaml", &target.to_string());
+    let run = format!("run campaign.yaml --provider {provider}");
+    project.squall(1, &run);
+    project.write("campaign.yaml", &CAMPAIGN.replace("kill", "power-loss"));
+    project.squall(0, &run);
 }
 
 fn whole_flushes_save_data() {
@@ -486,7 +503,8 @@ fn doctor_harms() {
     let done = Project::new("", "both").squall(0, "doctor target.yaml --harms");
     assert_eq!(results(&done)[0], "noticed");
     let blind = Project::new("", "nothing");
-    blind.squall(0, "doctor target.yaml");
+    let warnings = blind.squall(0, "doctor target.yaml").json["warnings"].to_string();
+    assert!(warnings.contains("`nothing is lost`, which was never evaluated"), "{warnings}");
     assert!(
         blind.squall(1, "doctor target.yaml --harms").json["problems"].to_string().contains("noticed none")
     );

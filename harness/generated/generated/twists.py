@@ -293,6 +293,12 @@ TWISTS: dict[str, Twist] = {
         prepare=changes.lose_power_after_a_kill,
         weight=1,
     ),
+    "stores-in-memory": Twist(
+        {**KEPT, "trial": "campaign hunt", "form": "roles plain"},
+        {"bug": "in-memory", "in": "db"},
+        needs="power-loss",
+        weight=1,
+    ),
     "stores-elsewhere": Twist(
         {**KEPT, "trial": "campaign hunt", "form": "roles plain"},
         {"bug": "no-flush", "in": "db", "folder": "/var/lib/shop"},
@@ -767,7 +773,7 @@ TWISTS: dict[str, Twist] = {
         {**OWN, "package": "python"},
         LOSES,
         changes.guard_the_property,
-        named="`no ticket is lost` was never evaluated",
+        named="`no ticket is lost`, which was never evaluated",
         weight=1,
     ),
     "case-is-not-awaited": Twist(
@@ -996,12 +1002,15 @@ TWISTS: dict[str, Twist] = {
         changes.pipe("write"),
         weight=1,
     ),
-    "engine-checks-only-names": Twist(
-        {**CRASH, "layout": "journal", "verify-asserts": "no"},
-        {"bug": "no-flush", "careless": "checks-only-names"},
-        named="not tested: the contents of the files",
-        weight=1,
-    ),
+    **{
+        f"engine-{style}": Twist(
+            {**CRASH, "layout": "journal", "verify-asserts": "no"},
+            {"bug": "no-flush", "careless": style},
+            named="not tested: the contents of the files",
+            weight=1,
+        )
+        for style in ("checks-only-names", "checks-only-lengths")
+    },
     "engine-overwrites": Twist(
         {"way": "crash", "layout": "rename"},
         {"bug": "overwrites"},

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 150] = [
+const NIGHTLY: [(&str, &str, &str); 153] = [
     ("short_write", "1-4", "twist=ignores-a-short-write"),
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (
@@ -86,6 +86,9 @@ const NIGHTLY: [(&str, &str, &str); 150] = [
     ("power_loss_after_a_kill", "1-4", "twist=never-flushes-after-a-kill"),
     ("store_that_asks_for_its_device", "1-2", "twist=loses sync=fsync fault=power-loss members=none"),
     ("leaders_in_a_burst_of_lines", "1-4", "twist=two-leaders state=file rotation=burst"),
+    ("empty_log_at_a_power_loss", "1-6", "twist=two-leaders state=file rotation=after-line fault=power-loss"),
+    ("verifier_of_lengths", "1-2", "twist=engine-checks-only-lengths trial=run"),
+    ("journal_in_memory", "1-3", "twist=stores-in-memory"),
     ("verifier_of_names", "1-2", "twist=engine-checks-only-names trial=run"),
     ("trouble_of_a_migration", "1-2", "twist=migration-complains members=none"),
     (

@@ -124,6 +124,7 @@ int verify_storage(void) {
     while (scanf("stored %d\n", &acknowledged) == 1) {
     }
     if (is("careless", "checks-only-names")) return acknowledged && file < 0;
+    if (is("careless", "checks-only-lengths")) return acknowledged && lseek(file, 0, SEEK_END) <= 0;
     char stored = 0;
     bool is_whole = has_whole_index();
     if (is("layout", "rename")) {

@@ -12,6 +12,8 @@ pub(super) enum Control {
     Nothing,
     /// All names are there, but nothing that it has written to files.
     Hollow,
+    /// The same, but the files have their final lengths.
+    Zeros,
     /// Each file that it has written has other bytes, in all of it or in its first half.
     Garbage,
     HalfGarbage,
@@ -33,11 +35,14 @@ impl Control {
         let written: BTreeSet<_> = tape.events.iter().filter_map(|event| event.file()).collect();
         match self {
             Control::Nothing => {}
-            Control::Hollow => {
+            Control::Hollow | Control::Zeros => {
                 for file in written {
                     let image = &mut folder.files[file];
                     let now = std::mem::replace(image, tape.base.files[file].clone());
                     (image.mode, image.inode) = (now.mode, now.inode);
+                    if self == Control::Zeros {
+                        image.resize(now.size);
+                    }
                 }
             }
             Control::Unacknowledged => return (folder, &[]),

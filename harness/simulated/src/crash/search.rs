@@ -38,8 +38,8 @@ enum Doing {
     VerifyAgain,
     /// With the controls that follow if the verifier accepts this one.
     Control(&'static [Control]),
-    /// The control that follows if the verifier notices that all is gone.
-    Hollow,
+    /// A control that follows if the verifier notices that all is gone.
+    Contents(Control),
     /// The verifier runs on the state, or without one the writer.
     Fail(Failure, Option<State>),
     Verify(State, Folder),
@@ -157,11 +157,12 @@ impl Explorer {
                     && !matches!(outcome, Outcome::Passed)
                     && self.tape.events.iter().any(|event| event.written().is_some()) =>
             {
-                let next = self.control(Control::Hollow, &[], kernel);
-                self.doing = Doing::Hollow;
-                return next;
+                return self.control_of_contents(Control::Hollow, kernel);
             }
-            Doing::Hollow => self.coverage.ignores_contents = matches!(outcome, Outcome::Passed),
+            Doing::Contents(Control::Hollow) if !matches!(outcome, Outcome::Passed) => {
+                return self.control_of_contents(Control::Zeros, kernel);
+            }
+            Doing::Contents(_) => self.coverage.ignores_contents = matches!(outcome, Outcome::Passed),
             Doing::Control(_) => self.coverage.is_blind = matches!(outcome, Outcome::Passed),
             Doing::Fail(failure, from) => {
                 // Threads may take another course, and never make the call.
@@ -223,6 +224,16 @@ impl Explorer {
         let (folder, input) = control.apply(&tape);
         self.doing = Doing::Control(rest);
         Ok((Step::VerifyBroken, Some(self.install(folder, Some((crash.name(), input)), kernel)?)))
+    }
+
+    fn control_of_contents(
+        &mut self,
+        control: Control,
+        kernel: &mut Kernel,
+    ) -> io::Result<(Step, Option<Recorder>)> {
+        let next = self.control(control, &[], kernel);
+        self.doing = Doing::Contents(control);
+        next
     }
 
     /// Puts a folder in place for the writer, or with the kind of crash and the input for the verifier.

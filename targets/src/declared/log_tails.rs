@@ -234,10 +234,9 @@ impl Tail {
 
     /// Finds the place again if the file does not continue what was read. Returns whether it had to.
     fn follow_rewriting(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<bool> {
-        // Any file continues an empty one, also an older one that a power loss has brought back.
-        let may_be_back =
-            self.offset == 0 && self.is_on_disk && self.harms.power_losses < (look.harms)().power_losses;
-        if !may_be_back && self.is_continued_by(file)? {
+        let is_continued = self.is_continued_by(file)?;
+        // An older file that a power loss has brought back may begin like the one that was read, and always does if that was empty.
+        if is_continued && !(self.is_on_disk && self.harms.power_losses < (look.harms)().power_losses) {
             return Ok(false);
         }
         self.version += 1;
@@ -248,6 +247,10 @@ impl Tail {
             () if before.power_losses < now.power_losses => Cause::PowerLoss,
             () => Cause::Program,
         };
+        self.rewritten = file.metadata()?.len();
+        if is_continued {
+            return Ok(true);
+        }
         // A log that was trimmed from its front begins with the last lines that were read, perhaps within the first of them.
         let (bytes, old) = (read_from(file, 0, READ_MAX)?, &self.before_offset);
         let mut line_ends = (1..=bytes.len()).rev().filter(|end| bytes[end - 1] == b'\n');
@@ -264,7 +267,7 @@ impl Tail {
         let kept = line_ends.find(|end| bytes[..*end].ends_with(old) || ends_old(&bytes[..*end]));
         let kept = kept.or_else(|| below_a_line.max_by_key(|end| common(*end))).unwrap_or(0);
         self.before_offset = bytes[kept.saturating_sub(COMPARED)..kept].to_vec();
-        (self.offset, self.rewritten) = (kept as u64, file.metadata()?.len());
+        self.offset = kept as u64;
         (self.is_unfinished, self.is_abandoned) = (false, false);
         Ok(true)
     }
@@ -378,14 +381,21 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_comes_back_in_place_of_an_empty_one_is_not_read_again() {
+    fn a_file_that_comes_back_gives_no_later_lines_although_it_begins_alike() {
         let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
         std::os::unix::fs::symlink(dir.path().join("own"), dir.path().join("a.log")).unwrap();
-        for (content, power_losses, new) in [("term 1\nterm 2\n", 0, 2), ("", 0, 0), ("term 1\n", 1, 0)] {
+        for (content, power_losses, new) in [
+            ("term 1\nterm 2\n", 0, 2),
+            ("", 0, 0),
+            ("term 1\n", 1, 0),
+            ("term 1\nterm 3\n", 1, 1),
+            ("term 1\nterm 3\nterm 2\n", 2, 0),
+        ] {
             std::fs::write(dir.path().join("own"), content).unwrap();
             let harms = || Disruptions { power_losses, ..Disruptions::default() };
             let look = Look { wanted: &|_| true, has_stayed_up: power_losses == 0, harms: &harms };
-            assert_eq!(tails.new_lines(dir.path(), &look).unwrap().len(), new, "{content:?}");
+            let lines = tails.new_lines(dir.path(), &look).unwrap();
+            assert_eq!(lines.iter().filter(|it| it.file == "a.log").count(), new, "{content:?}");
         }
     }
 

@@ -223,7 +223,7 @@ fn a_power_loss_empties_memory(provider: &str) {
     let project = Project::new("", "losses");
     let mut target: Json = serde_json::from_str(&project.read("target.yaml")).expect("JSON");
     let db = &mut target["roles"]["db"];
-    db["setup"] = json!(["mkdir /run/app"]);
+    db["setup"] = json!([{"command": "mkdir /run/app"}]);
     db["command"] = "mkdir /run/app/lock /dev/shm/lock && exec {dir}/counter".into();
     project.write("target.yaml", &target.to_string());
     let run = format!("run campaign.yaml --provider {provider}");

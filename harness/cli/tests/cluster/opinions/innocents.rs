@@ -67,7 +67,7 @@ pub fn a_check_that_cannot_be_loaded_is_no_violation() {
         ),
         (
             "finally",
-            "import unittest\nclass Audit(unittest.TestCase):\n    async def test(self): pass\nunittest.main()",
+            "import site; site.main()\nimport unittest\nclass Audit(unittest.TestCase):\n    async def test(self): pass\nunittest.main()",
             2,
             "error of its own: TypeError: the body",
         ),

@@ -26,9 +26,6 @@ class Store(unittest.TestCase):
     def test_asserts(self):
         assert len("a") == 2
 
-    async def test_unawaited(self):
-        pass
-
     def test_connects(self):
         connect()
 
@@ -49,22 +46,6 @@ class Store(unittest.TestCase):
             capture_output=True,
             check=False,
         )
-
-
-class Awaited(unittest.IsolatedAsyncioTestCase):
-    async def test_sleeps(self):
-        pass
-
-    async def test_yields(self):
-        yield
-
-
-class Unchecked(unittest.TestCase):
-    async def tearDown(self):
-        pass
-
-    def test_unfinished(self):
-        pass
 
 
 class Broken(unittest.TestCase):

@@ -99,6 +99,13 @@ def lose_power_after_a_kill(dice: Dice, project: Project) -> None:
     ]
 
 
+def cut_the_power_of_voters(dice: Dice, project: Project) -> None:
+    project.campaign["schedule"] = [
+        {"at": f"{at}s", "for": "300ms", "fault": "power-loss", "on": "voter"}
+        for at in range(3, 19, 2)
+    ]
+
+
 def stall_and_need_a_stop(dice: Dice, project: Project) -> None:
     stall_after_a_disk_error(dice, project)
     need_a_stop(project)

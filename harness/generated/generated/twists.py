@@ -599,6 +599,12 @@ TWISTS: dict[str, Twist] = {
         hide=changes.remove("state"),
         weight=5,
     ),
+    "two-leaders-between-power-losses": Twist(
+        {**MEMBERS, **SCHEDULED, "members": "alike", "state": "file"},
+        {"bug": "two-leaders", "in": "member"},
+        prepare=changes.cut_the_power_of_voters,
+        weight=1,
+    ),
     "two-leaders-after-restart": Twist(
         {**MEMBERS, "state": "file both"},
         {"bug": "two-leaders", "in": "member", "when": "restarted"},

@@ -86,7 +86,7 @@ const NIGHTLY: [(&str, &str, &str); 153] = [
     ("power_loss_after_a_kill", "1-4", "twist=never-flushes-after-a-kill"),
     ("store_that_asks_for_its_device", "1-2", "twist=loses sync=fsync fault=power-loss members=none"),
     ("leaders_in_a_burst_of_lines", "1-4", "twist=two-leaders state=file rotation=burst"),
-    ("empty_log_at_a_power_loss", "1-6", "twist=two-leaders state=file rotation=after-line fault=power-loss"),
+    ("empty_log_at_a_power_loss", "2-3", "twist=two-leaders-between-power-losses rotation=after-line"),
     ("verifier_of_lengths", "1-2", "twist=engine-checks-only-lengths trial=run"),
     ("journal_in_memory", "1-3", "twist=stores-in-memory"),
     ("verifier_of_names", "1-2", "twist=engine-checks-only-names trial=run"),

@@ -62,8 +62,10 @@ static void write_log(const char *line) {
     int kept = is("buffered", "yes") ? 3 : 0, length = (int)strlen(line) - kept;
     dprintf(file, "%s%.*s", held, length, line);
     strcpy(held, line + length);
+    /* A power loss undoes this rotation, and so brings the full file back in place of the empty one. */
+    bool rotates = is_full && is("rotation", "after-line") && !fsync(file);
     close(file);
-    if (lines % 2 == 0 && is("rotation", "after-line") && !rename(path, "older.log")) close(creat(path, 0644));
+    if (rotates && !rename(path, "older.log")) close(creat(path, 0644));
 }
 
 /* A burst that fills two files at once, so that no look finds this line under the log's name. */

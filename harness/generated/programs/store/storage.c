@@ -97,6 +97,7 @@ int write_storage(void) {
     flush_folder(".");
     int file = is("layout", "rename") ? -1 : create("tables/data", 0);
     if (is("layout", "header")) write_record(file, 0, 0), flush(file);
+    if (is("careless", "checks-only-lengths")) must(!ftruncate(file, 16 * RECORD) && !fsync(file), "preallocating");
     flush_folder("tables");
     for (int count = 1, printed = 0; count <= number("records", 4); count++) {
         if (is("index", "yes") && count < 3) add_index_page();
@@ -124,7 +125,7 @@ int verify_storage(void) {
     while (scanf("stored %d\n", &acknowledged) == 1) {
     }
     if (is("careless", "checks-only-names")) return acknowledged && file < 0;
-    if (is("careless", "checks-only-lengths")) return acknowledged && lseek(file, 0, SEEK_END) <= 0;
+    if (is("careless", "checks-only-lengths")) return acknowledged && lseek(file, 0, SEEK_END) < RECORD;
     char stored = 0;
     bool is_whole = has_whole_index();
     if (is("layout", "rename")) {

@@ -57,5 +57,5 @@ async def without_a_loop(self: Tickets) -> None:
 
 
 if os.environ.get("STORE_CARELESS") == "async":
-    Tickets.test_tickets_are_kept = lambda self: without_a_loop(self)  # type: ignore[assignment, method-assign, return-value]
+    Tickets.test_tickets_are_kept = lambda self: without_a_loop(self)  # type: ignore[assignment, method-assign]
 unittest.main(verbosity=1 if "STORE_QUIET" in os.environ else 2)

@@ -102,8 +102,10 @@ impl Declared {
     }
 
     async fn start_role(&self, at: usize, on: &Deployment) -> Result<(), Error> {
+        let hosts_test =
+            self.front.test.as_ref().and_then(|test| test.on.as_ref()) == Some(&self.roles[at].name);
         for node in self.roles[at].nodes.clone() {
-            self.parts[at].start_first_time(node, on).await?;
+            self.parts[at].start_first_time(node, hosts_test, on).await?;
         }
         self.parts[at].bootstrap(on).await
     }

@@ -24,8 +24,14 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
 const SETTLING: Duration = Duration::from_secs(1);
 
 impl Part {
-    /// Sets a node up and starts its programs. Called for each node in order.
-    pub(super) async fn start_first_time(&self, node: usize, deployment: &Deployment) -> Result<(), Error> {
+    /// Sets a node up and starts its programs. Called for each node in order. A power loss spares the memory of one that `hosts_test`,
+    /// because the commands may keep their records there.
+    pub(super) async fn start_first_time(
+        &self,
+        node: usize,
+        hosts_test: bool,
+        deployment: &Deployment,
+    ) -> Result<(), Error> {
         let d = &self.definition;
         let (early, late): (Vec<_>, Vec<_>) = d
             .shared
@@ -49,7 +55,9 @@ impl Part {
             names,
             &deployment.recorder,
         )?;
-        host.install_memory().await?;
+        if !hosts_test {
+            host.install_memory().await?;
+        }
         for program in first {
             deployment.nodes[node].start(&program).await?;
         }

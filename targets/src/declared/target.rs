@@ -191,8 +191,9 @@ impl Target for Declared {
             self.take_up(deployment).await?;
             self.start_roles(deployment).await?;
         }
+        let hosts_test = self.front.test.as_ref().is_some_and(|test| test.on.is_some());
         match self.roles.is_empty() {
-            true => self.parts[0].start_first_time(node, deployment).await,
+            true => self.parts[0].start_first_time(node, hosts_test, deployment).await,
             false => Ok(()),
         }
     }

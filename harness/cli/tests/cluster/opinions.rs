@@ -223,11 +223,19 @@ fn a_power_loss_empties_memory(provider: &str) {
     let project = Project::new("", "losses");
     let mut target: Json = serde_json::from_str(&project.read("target.yaml")).expect("JSON");
     let db = &mut target["roles"]["db"];
-    db["setup"] = json!([{"command": "mkdir /run/app"}]);
-    db["command"] = "mkdir /run/app/lock /dev/shm/lock && exec {dir}/counter".into();
+    db["setup"] = json!([{"command": "mkdir /run/app && touch /run/pid"}]);
+    db["command"] =
+        "mkdir /run/app/lock /dev/shm/lock && ! grep . /run/pid && echo 1 >/run/pid && exec {dir}/counter"
+            .into();
     project.write("target.yaml", &target.to_string());
     let run = format!("run campaign.yaml --provider {provider}");
     project.squall(1, &run);
+    project.write("campaign.yaml", &CAMPAIGN.replace("kill", "power-loss"));
+    project.squall(0, &run);
+
+    let test = json!({"on": "db", "workload": "{dir}/counter {db.address} 'get 0' && echo >>/run/ledger", "pause": "50ms",
+        "setup": "echo first >/run/ledger", "finally": "grep first /run/ledger"});
+    let project = Project::with("", json!({ "test": test }));
     project.write("campaign.yaml", &CAMPAIGN.replace("kill", "power-loss"));
     project.squall(0, &run);
 }

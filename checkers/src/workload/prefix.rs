@@ -57,6 +57,8 @@ struct Crash {
     within: u64,
     /// Whether only programs have ended, so that their files are as they wrote them.
     keeps_files: bool,
+    /// Whether a write that must survive was made after the last restart, at which a store may flush.
+    has_aged_write: bool,
     /// The era of that moment. Era `n` ends with crash `n`.
     era: usize,
 }
@@ -87,6 +89,10 @@ fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);
+    let ends_programs = |kind: &str| Trait::SendsKill.is_of(kind) || Trait::SendsStop.is_of(kind);
+    let restarts = Vec::from_iter(
+        windows(history).iter().filter(|it| ends_programs(&it.begin.kind)).map(|it| (it.from(), it.to())),
+    );
     // The end of each acknowledged write, with the latest start of any that had ended by then.
     let acknowledged = history.ops().filter(|op| op.f == "write" && op.outcome == Outcome::Ok);
     let mut writes: Vec<(u64, u64)> = acknowledged.map(|op| (op.end, op.start)).collect();
@@ -108,10 +114,16 @@ fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
             }
         }
         let begin = all.last().map_or(0, |crash| crash.at);
+        let earliest = begin.max(calm_until - Time::from(within));
+        let restarted =
+            restarts.iter().filter(|(_, to)| Time::from(*to) <= down_since).map(|(from, _)| *from).max();
+        let aged = writes[..writes.partition_point(|(end, _)| Time::from(*end) <= earliest)].last();
         all.push(Crash {
+            has_aged_write: aged
+                .is_some_and(|(_, start)| Time::from(*start) >= begin.max(restarted.unwrap_or(0).into())),
             at: note.time.into(),
             down_since,
-            earliest: begin.max(calm_until - Time::from(within)),
+            earliest,
             within,
             keeps_files: crash
                 .power_losses
@@ -450,8 +462,9 @@ impl Prefix {
             let begins = [0].into_iter().chain(crashes.iter().map(|crash| crash.at));
             // A kill demands no flush, so it cannot stand in for the power losses of a run.
             let only_kills = crashes.iter().all(|crash| crash.keeps_files);
-            let had_to_keep = (crashes.iter().zip(begins))
-                .any(|(crash, begin)| crash.earliest > begin && crash.keeps_files == only_kills);
+            let had_to_keep = (crashes.iter().zip(begins)).any(|(crash, begin)| {
+                crash.earliest > begin && crash.has_aged_write && crash.keeps_files == only_kills
+            });
             if !had_to_keep && crashes.iter().any(|crash| crash.within < u64::MAX) {
                 found.warn(Reason::AgeUntested.to_string());
                 found.figure(Reason::KEY, serde_json::json!([Reason::AgeUntested]));

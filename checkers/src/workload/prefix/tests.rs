@@ -223,6 +223,11 @@ fn a_tail_may_be_lost_but_no_hole_and_nothing_old() {
         [None, Some(15), Some(35)].map(|within| verdict(after(1, 2, within)).warnings.len()),
         [0, 0, 1]
     );
+    for (kind, warnings) in [("pause", 0), ("kill", 1)] {
+        let mut history = Case { paused: Some((27, 29)), ..after(1, 2, Some(15)) }.history();
+        history.faults.iter_mut().for_each(|fault| fault.kind = kind.into());
+        assert_eq!(Prefix.check(&history, &Budget::default()).warnings.len(), warnings, "{kind}");
+    }
     let kill_and =
         |kills: &[u64]| Case { crashes: vec![30, 32], kills: kills.into(), ..after(1, 2, Some(15)) };
     assert_eq!([&[30, 32][..], &[30]].map(|kills| verdict(kill_and(kills)).warnings.len()), [0, 1]);

@@ -160,6 +160,9 @@ impl Tails {
         let mut lines = Vec::new();
         let (saved, live): (Vec<_>, Vec<_>) =
             logs(folder)?.into_iter().partition(|path| path.to_string_lossy().ends_with(ERASED));
+        for (_, tail) in tails.iter_mut().filter(|(path, _)| !live.contains(path)) {
+            tail.follow_absence(look);
+        }
         for path in live {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let mut file = match File::open(&path) {
@@ -225,6 +228,16 @@ impl Tail {
             .filter(|(_, is_back)| !is_back)
             .map(|(text, _)| text)
             .collect())
+    }
+
+    /// If a power loss has left no file, the next one has only new lines.
+    fn follow_absence(&mut self, look: &Look<'_>) {
+        let harms = (look.harms)();
+        if self.harms.power_losses < harms.power_losses {
+            let (seen, version) = (std::mem::take(&mut self.seen), self.version + 1);
+            let (is_on_disk, refusals) = (self.is_on_disk, self.refusals);
+            *self = Tail { seen, version, harms, is_on_disk, refusals, ..Tail::default() };
+        }
     }
 
     fn is_continued_by(&self, file: &mut File) -> io::Result<bool> {
@@ -390,8 +403,13 @@ mod tests {
             ("term 1\n", 1, 0),
             ("term 1\nterm 3\n", 1, 1),
             ("term 1\nterm 3\nterm 2\n", 2, 0),
+            ("absent", 3, 0),
+            ("term 1\n", 3, 1),
         ] {
             std::fs::write(dir.path().join("own"), content).unwrap();
+            if content == "absent" {
+                std::fs::remove_file(dir.path().join("own")).unwrap();
+            }
             let harms = || Disruptions { power_losses, ..Disruptions::default() };
             let look = Look { wanted: &|_| true, has_stayed_up: power_losses == 0, harms: &harms };
             let lines = tails.new_lines(dir.path(), &look).unwrap();

@@ -71,7 +71,7 @@ fn imports(code: &str) -> Vec<String> {
     found
 }
 
-const LITERAL: &str = r#"(?:"([^"\\\n]+)"|'([^'\\\n]+)')"#;
+const LITERAL: &str = r#"f?(?:"((?:[^"\\\n]|\\["'])+)"|'((?:[^'\\\n]|\\["'])+)')"#;
 
 /// The names that are plain literals, or constants of `project`. A constant `false` marks a place that must not be reached, so it
 /// is left out.
@@ -86,12 +86,15 @@ fn names(code: &str, project: &str) -> Vec<String> {
 }
 
 fn literal(found: &Captures<'_>) -> Option<String> {
-    Some(found.get(1).or(found.get(2))?.as_str().to_owned())
+    let text = found.get(1).or(found.get(2))?;
+    let is_formatted = found[0][..text.start() - found.get(0)?.start() - 1].ends_with('f');
+    (!(is_formatted && text.as_str().contains('{'))).then(|| text.as_str().replace('\\', ""))
 }
 
 /// The literal that is assigned to a name, unless several are.
 fn constant(name: &str, project: &str) -> Option<String> {
-    let assignment = Regex::new(&format!(r"(?m)\b{name}(?: *: *\w+)? *= *{LITERAL};?\r?$")).ok()?;
+    let assignment =
+        Regex::new(&format!(r"(?m)\b{name}(?: *: *\w+)? *= *{LITERAL};?(?: *(?:#|//).*)?\r?$")).ok()?;
     let mut values = assignment.captures_iter(project);
     literal(&values.next()?).filter(|_| values.next().is_none())
 }
@@ -114,12 +117,16 @@ mod tests {
             not_always("another function", ok)
             always(name="by keyword", condition=ok)
             always(name="unreachable too", condition=False)
-            KEPT = 'constant'
+            KEPT = 'constant'  # a comment
+            always(f'isn\'t lost', ok)
             PART = 'of ' + kind
             always(KEPT, ok); always(PART, ok)
         "#;
         let code = without_comments(source);
-        assert_eq!(names(&code, &code), ["it's kept", "late", "of Go", "by keyword", "constant"]);
+        assert_eq!(
+            names(&code, &code),
+            ["it's kept", "late", "of Go", "by keyword", "isn't lost", "constant"]
+        );
     }
 
     #[test]

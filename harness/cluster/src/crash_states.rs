@@ -109,7 +109,7 @@ pub struct Coverage {
     pub failed: u64,
     /// Whether the verifier has passed each [`Step::VerifyBroken`].
     pub is_blind: bool,
-    /// Whether it has missed the files, but passed when they lacked all that was written to them.
+    /// Whether it has missed the files, but passed when they lacked what was written to them.
     pub ignores_contents: bool,
     /// Whether the writer's lines came as if from a buffer.
     pub is_output_late: bool,

@@ -159,10 +159,12 @@ impl Explorer {
             {
                 return self.control_of_contents(Control::Hollow, kernel);
             }
-            Doing::Contents(Control::Hollow) if !matches!(outcome, Outcome::Passed) => {
-                return self.control_of_contents(Control::Zeros, kernel);
+            Doing::Contents(_) if matches!(outcome, Outcome::Passed) => self.coverage.ignores_contents = true,
+            Doing::Contents(control) => {
+                if let Some(next) = control.next_of_contents(&self.tape) {
+                    return self.control_of_contents(next, kernel);
+                }
             }
-            Doing::Contents(_) => self.coverage.ignores_contents = matches!(outcome, Outcome::Passed),
             Doing::Control(_) => self.coverage.is_blind = matches!(outcome, Outcome::Passed),
             Doing::Fail(failure, from) => {
                 // Threads may take another course, and never make the call.

@@ -351,7 +351,7 @@ impl<'a> Crashes<'a> {
         };
         if coverage.ignores_contents {
             self.properties.warn(format!(
-                "{UNTESTED}the contents of the files, because `verify` passes without all that `write` has put into them; let it fail if an acknowledged record is missing"
+                "{UNTESTED}the contents of the files, because `verify` passes without what `write` has put into them; let it fail if an acknowledged record is missing"
             ));
         }
         if failed > 0 && states > 0 {

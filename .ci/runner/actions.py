@@ -102,8 +102,14 @@ STAND_INS: dict[str, tuple[Callable[[Host, Inputs], None], list[str]]] = {
     "actions/cache/save@v4": (save_cache, ["path", "key"]),
     "actions/upload-artifact@v4": (upload_artifact, ["name", "path"]),
     "actions/download-artifact@v4": (download_artifacts, ["pattern", "path"]),
-    "actions/setup-go@v5": (tool("go", "version"), ["go-version", "cache"]),
-    "dtolnay/rust-toolchain@1.95.0": (tool("cargo", "-V"), ["components", "targets"]),
+    "actions/setup-go@v6": (tool("go", "version"), ["go-version", "cache"]),
+    "actions/setup-java@v5": (
+        tool("java", "--version"),
+        ["distribution", "java-version"],
+    ),
+    "actions/setup-node@v6": (tool("node", "--version"), ["node-version"]),
+    "actions/setup-python@v6": (tool("python3", "-V"), ["python-version-file"]),
+    "dtolnay/rust-toolchain@1.100.1": (tool("cargo", "-V"), ["components", "targets"]),
     "mamba-org/setup-micromamba@v2": (tool("micromamba", "--version"), []),
     "Swatinem/rust-cache@v2": (rust_cache, ["key"]),
 }

@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # Pinned, because each new Clippy adds warnings and warnings fail the build.
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
         with:
           components: rustfmt, clippy
           targets: aarch64-unknown-linux-gnu

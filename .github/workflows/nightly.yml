@@ -19,7 +19,7 @@ jobs:
       SQUALL_SHRINK: 20m
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
       - uses: ./.github/actions/prepare
       - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends etcd-server
       # The nights before, for trends: the newest store of this part.
@@ -78,14 +78,10 @@ jobs:
       AS_ROOT: ${{ startsWith(matrix.tests, 'clusters') || matrix.tests == 'packages' || matrix.tests == 'workflows' || matrix.tests == 'engines' }}
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
       - uses: ./.github/actions/prepare
         with:
           key: ${{ strategy.job-index }}
-      - uses: actions/setup-go@v5
-        with:
-          go-version: "1.26"
-          cache: false
       - uses: mamba-org/setup-micromamba@v2
       # A login shell has micromamba on its PATH.
       - if: env.AS_ROOT != 'true'
@@ -127,7 +123,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
       - uses: ./.github/actions/prepare
       - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends libssl-dev pkg-config
       - run: bash .ci/real-hosts

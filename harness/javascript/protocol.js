@@ -67,7 +67,7 @@ function generate(defined, request) {
 /**
  * Unknown messages are ignored.
  * @param {Definition} defined
- * @param {Map<number, Process>} processes
+ * @param {Map<number, InstanceType<typeof Process>>} processes
  * @param {Request} request
  */
 function dispatch(defined, processes, request) {

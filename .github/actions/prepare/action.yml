@@ -9,6 +9,20 @@ inputs:
 runs:
   using: composite
   steps:
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
+    - uses: actions/setup-node@v6
+      with:
+        node-version: "26"
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.27"
+        cache: false
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: "25"
     - uses: Swatinem/rust-cache@v2
       with:
         key: ${{ inputs.key }}

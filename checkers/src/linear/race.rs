@@ -42,7 +42,7 @@ impl Judge<'_> {
                 let Deep { found, effort, order } =
                     deep(spec.spec(), Task::new(&problem.calls, &effects), &theirs);
                 let order = order.into_iter().map(|call| problem.calls[call as usize].index).collect();
-                (found, effort, Some(order).filter(|_| traced))
+                (found, effort, traced.then_some(order))
             });
             let outcome = outcome.filter(|(found, ..)| !spent(found));
             if outcome.is_some() {

@@ -121,7 +121,7 @@ impl Later {
 
     pub fn after(&self, rank: u32) -> u32 {
         let places =
-            std::iter::successors(Some(rank as usize + 1), |&at| Some(at + (at & at.wrapping_neg())));
+            std::iter::successors(Some(rank as usize + 1), |&at| Some(at + (1 << at.trailing_zeros())));
         places.map_while(|at| self.0.get(at).copied()).min().unwrap_or(NEVER)
     }
 }

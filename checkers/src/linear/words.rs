@@ -78,7 +78,7 @@ impl<'a> Scene<'a> {
 
     /// Explains a read of a value that only a compare-and-set without a match had offered.
     pub(super) fn of_mismatch(self, read: &Op<'_>) -> Option<String> {
-        let value = Some(read.output).filter(|_| read.f == "read" && read.outcome == Outcome::Ok)?;
+        let value = (read.f == "read" && read.outcome == Outcome::Ok).then_some(read.output)?;
         if value.is_nil() || self.ops().any(|op| written(&op) == Some(value)) {
             return None;
         }

@@ -117,25 +117,25 @@ pub(crate) fn parse(source: &Arc<Source>) -> Result<Vec<Node>, Problem> {
             Ok::<(), Problem>(())
         };
         let (node, anchor) = match event {
-            Event::SequenceStart(_, anchor, tag) => {
+            Event::SequenceStart { anchor_id: anchor, tag, .. } => {
                 begin(Tree::List(Vec::new()), anchor, tag.as_deref())?;
                 continue;
             }
-            Event::MappingStart(_, anchor, tag) => {
+            Event::MappingStart { anchor_id: anchor, tag, .. } => {
                 begin(Tree::Map(Vec::new()), anchor, tag.as_deref())?;
                 continue;
             }
-            Event::SequenceEnd | Event::MappingEnd => {
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
                 let Some(Open { mut node, anchor, items }) = open.pop() else { continue };
                 node.tree = if matches!(node.tree, Tree::List(_)) { Tree::List(items) } else { map(items)? };
                 (node, anchor)
             }
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 let node = scalar(&text, style, tag.as_deref(), &at)?;
                 size.add(&node, open.len(), &at)?;
                 (node, anchor)
             }
-            Event::Alias(anchor) => {
+            Event::Alias { anchor_id: anchor, .. } => {
                 let node =
                     anchors.get(&anchor).ok_or_else(|| at.complain("this alias is inside its own anchor"))?;
                 size.add(node, open.len(), &at)?;
@@ -230,7 +230,8 @@ fn map(items: Vec<Node>) -> Result<Tree, Problem> {
 }
 
 fn scalar(text: &str, style: ScalarStyle, tag: Option<&Tag>, at: &Place) -> Result<Node, Problem> {
-    let is_text = style != ScalarStyle::Plain || tag.is_some_and(|tag| tag.is_yaml_core_schema_tag("str"));
+    let is_text = !matches!(style, ScalarStyle::Plain { .. })
+        || tag.is_some_and(|tag| tag.is_yaml_core_schema_tag("str"));
     let tree = match text {
         _ if is_text => Tree::Text(text.to_owned()),
         "" | "~" | "null" | "Null" | "NULL" => Tree::Null,

@@ -31,7 +31,7 @@ impl Digest {
     }
 
     fn finish(hasher: Sha256) -> Self {
-        Digest(format!("{PREFIX}{:x}", hasher.finalize()))
+        Digest(format!("{PREFIX}{}", hex::encode(hasher.finalize())))
     }
 
     pub fn as_str(&self) -> &str {

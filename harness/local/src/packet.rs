@@ -202,9 +202,9 @@ impl<'a> View<'a> {
 
 /// The sum of 16-bit words that internet checksums are made of (RFC 1071), not folded.
 fn sum(bytes: &[u8]) -> u32 {
-    let mut words = bytes.chunks_exact(2);
-    let sum: u32 = words.by_ref().map(|word| u32::from(u16::from_be_bytes([word[0], word[1]]))).sum();
-    sum + words.remainder().first().map_or(0, |last| u32::from(*last) << 8)
+    let (words, rest) = bytes.as_chunks();
+    let sum: u32 = words.iter().map(|word| u32::from(u16::from_be_bytes(*word))).sum();
+    sum + rest.first().map_or(0, |last| u32::from(*last) << 8)
 }
 
 fn fold(mut sum: u32) -> u16 {

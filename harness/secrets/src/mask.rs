@@ -72,7 +72,7 @@ impl Mask {
                     mask.insert(format!("/{segment}").as_bytes(), scope.min(Scope::Reports));
                 }
                 let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
-                let parts = line.as_bytes().chunks_exact(PART_BYTES).filter(|_| has_parts);
+                let parts = line.as_bytes().as_chunks::<PART_BYTES>().0.iter().filter(|_| has_parts);
                 for text in parts.filter_map(|part| str::from_utf8(part).ok()).chain([line]) {
                     let all = if secret.value.len() > ENCODED_BYTES_MAX {
                         [text.into()].into()

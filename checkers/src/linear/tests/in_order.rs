@@ -41,7 +41,7 @@ fn draw(dice: &mut Dice, model: ModelName, (length, ticks): (u64, u64), lies: bo
             adds,
             element,
             start: at / ticks,
-            end: Some(at / ticks).filter(|_| dice.roll(3 * length) > 0),
+            end: (dice.roll(3 * length) > 0).then_some(at / ticks),
         }
     };
     let mut calls = Vec::from_iter((0..length).map(&mut play));

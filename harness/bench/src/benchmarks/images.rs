@@ -166,7 +166,7 @@ fn write_layout(layout: &Path) -> anyhow::Result<usize> {
             total += size;
         }
         let plain = archive.into_inner()?;
-        diff_ids.push(format!("sha256:{:x}", Sha256::digest(&plain)));
+        diff_ids.push(format!("sha256:{}", hex::encode(Sha256::digest(&plain))));
         let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
         encoder.write_all(&plain)?;
         layers.push(write_blob(layout, "layer.v1.tar+gzip", &encoder.finish()?)?);
@@ -184,7 +184,7 @@ fn write_layout(layout: &Path) -> anyhow::Result<usize> {
 
 /// Returns the blob's descriptor.
 fn write_blob(layout: &Path, kind: &str, bytes: &[u8]) -> io::Result<Value> {
-    let hex = format!("{:x}", Sha256::digest(bytes));
+    let hex = hex::encode(Sha256::digest(bytes));
     fs::write(layout.join("blobs/sha256").join(&hex), bytes)?;
     let media_type = format!("application/vnd.oci.image.{kind}");
     Ok(json!({"mediaType": media_type, "digest": format!("sha256:{hex}"), "size": bytes.len()}))

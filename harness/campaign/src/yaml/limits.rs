@@ -66,6 +66,13 @@ mod tests {
     }
 
     #[test]
+    fn an_integer_beyond_64_bits_is_read() {
+        let read =
+            parse("[100000000000000000000, -100000000000000000000, 0x00112233445566778899aabb]".into());
+        assert_eq!(read.unwrap(), serde_json::json!([1e20, -1e20, "0x00112233445566778899aabb"]));
+    }
+
+    #[test]
     fn an_error_shows_only_a_part_of_a_long_line() {
         let text = format!("{{a: [{ones}], a: [{ones}]}}", ones = "1,".repeat(2000));
         let error = to_json(Source { name: "t".into(), text }).unwrap_err().to_string();

@@ -59,6 +59,14 @@ impl Node {
     /// Recovers the spelling of numbers and booleans from the source.
     fn note_written(&mut self, lines: &[Vec<char>]) {
         match &mut self.tree {
+            // An integer beyond 64 bits that is not plain decimal is a key or a hash, which rounding would change.
+            Tree::Number(n)
+                if n.as_f64().is_some_and(|float| n.is_f64() && float.abs() >= i64::MAX as f64)
+                    && let Some(written) = plain_scalar(lines, self.at)
+                    && written.parse::<f64>().is_err() =>
+            {
+                self.tree = Tree::Text(written);
+            }
             Tree::Bool(_) | Tree::Number(_) => self.written = plain_scalar(lines, self.at),
             Tree::List(items) => items.iter_mut().for_each(|item| item.note_written(lines)),
             Tree::Map(entries) => entries.iter_mut().for_each(|(_, value)| value.note_written(lines)),
@@ -185,6 +193,14 @@ impl<'de> Visitor<'de> for TreeVisitor {
 
     fn visit_u64<E>(self, n: u64) -> Result<Tree, E> {
         Ok(Tree::Number(n.into()))
+    }
+
+    fn visit_i128<E: serde::de::Error>(self, n: i128) -> Result<Tree, E> {
+        self.visit_f64(n as f64)
+    }
+
+    fn visit_u128<E: serde::de::Error>(self, n: u128) -> Result<Tree, E> {
+        self.visit_f64(n as f64)
     }
 
     fn visit_f64<E: serde::de::Error>(self, n: f64) -> Result<Tree, E> {

@@ -27,7 +27,7 @@ fn go_module(project: &Files) -> String {
             name.rsplit_once("/v").or(name.rsplit_once(".v")).and_then(|(_, it)| it.parse::<u32>().ok());
         format!("\nrequire {name} v{}.0.0\n\nreplace {name} => ../\n", major.unwrap_or(0))
     });
-    format!("module workload\n\ngo 1.19\n\nrequire squall v0.0.0\n\nreplace squall => ./squall\n{parent}")
+    format!("module workload\n\ngo 1.27\n\nrequire squall v0.0.0\n\nreplace squall => ./squall\n{parent}")
 }
 
 impl Workload {

@@ -133,7 +133,9 @@ impl AttachFile {
 
     /// Reads its text.
     pub fn parse(name: &str, text: &str, dir: PathBuf) -> Result<Self, Error> {
-        let file: AttachFile = serde_yaml::from_str(text)
+        // Templates often put numbers in quotes.
+        let options = serde_yaml::options! { coerce_quoted_scalars: true };
+        let file: AttachFile = serde_yaml::from_str_with_options(text, options)
             .map_err(|e| Error::Invalid(format!("the cluster file {name}: {e}")))?;
         let file = AttachFile { dir, ..file };
         match file.wrong() {
@@ -288,6 +290,12 @@ mod tests {
     }
 
     const NODES: &str = "nodes: [{name: n1, address: 127.0.0.2}, {name: n2, address: 127.0.0.3}]\n";
+
+    #[test]
+    fn numbers_and_booleans_may_be_in_quotes() {
+        let file = read(&format!("{NODES}limit_seconds: '7'\nstarts_empty: \"true\"\n")).unwrap();
+        assert_eq!((file.limit_seconds, file.starts_empty), (7, true));
+    }
 
     #[test]
     fn a_whole_file_is_read() {

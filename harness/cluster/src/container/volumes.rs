@@ -151,7 +151,7 @@ impl ContainerRoot {
         let shm = Path::new("/dev/shm");
         let in_memory =
             self.mounts.iter().filter(|mount| mount.source == MountSource::Empty).map(|it| &*it.at);
-        let shm = Some(shm).filter(|_| self.mounts.iter().all(|mount| mount.at != shm));
+        let shm = self.mounts.iter().all(|mount| mount.at != shm).then_some(shm);
         let is_in_place = |folder: &PathBuf| folder.canonicalize().is_ok_and(|it| it == *folder);
         let mut all = in_memory.chain(shm).map(real).filter(is_in_place);
         all.try_for_each(|folder| empty_around(&folder, &points, &folders))

@@ -148,7 +148,9 @@ impl Inventory {
 
     /// Reads a text whose paths are relative to `folder`. The error is for people.
     pub fn parse(text: &str, folder: &Path) -> Result<Inventory, String> {
-        let file: File = serde_yaml::from_str(text).map_err(|e| e.to_string())?;
+        // Templates often put numbers in quotes.
+        let options = serde_yaml::options! { coerce_quoted_scalars: true };
+        let file: File = serde_yaml::from_str_with_options(text, options).map_err(|e| e.to_string())?;
         let place = Places { folder, home: std::env::var_os("HOME").map(PathBuf::from) };
         let hosts: Vec<Host> =
             file.hosts.iter().map(|entry| host(entry, &file, &place)).collect::<Result<_, _>>()?;
@@ -262,6 +264,13 @@ mod tests {
 
     fn parse(text: &str) -> Result<Inventory, String> {
         Inventory::parse(text, Path::new("/inv"))
+    }
+
+    #[test]
+    fn numbers_and_booleans_may_be_in_quotes() {
+        let text = "user: squall\nkey: id\nport: '2222'\nsudo: \"true\"\nhosts: [{address: 10.0.0.1}]\n";
+        let host = &parse(text).unwrap().hosts[0];
+        assert_eq!((host.login.port, host.sudo), (2222, true));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 module tickets
 
-go 1.19
+go 1.27
 
 require squall v0.0.0
 

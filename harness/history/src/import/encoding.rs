@@ -91,11 +91,8 @@ impl<R: Read> Decoder<R> {
     }
 
     fn utf16(&mut self, big: bool) -> io::Result<()> {
-        let unit = |pair: &[u8]| match big {
-            true => u16::from_be_bytes([pair[0], pair[1]]),
-            false => u16::from_le_bytes([pair[0], pair[1]]),
-        };
-        let mut units: Vec<u16> = self.raw.chunks_exact(2).map(unit).collect();
+        let unit = if big { u16::from_be_bytes } else { u16::from_le_bytes };
+        let mut units: Vec<u16> = self.raw.as_chunks().0.iter().copied().map(unit).collect();
         // The first half of a pair waits for the second.
         if !self.ended && units.last().is_some_and(|u| (0xd800..0xdc00).contains(u)) {
             units.pop();

@@ -121,7 +121,7 @@ fn files() -> impl Iterator<Item = (PathBuf, bool)> {
 /// The keys under which the login may be stored, the most specific first.
 fn keys(reference: &Reference, has_repositories: bool) -> Vec<String> {
     let mut keys = Vec::new();
-    let mut repository = Some(&*reference.repository).filter(|_| has_repositories);
+    let mut repository = has_repositories.then_some(&*reference.repository);
     while let Some(path) = repository {
         keys.push(format!("{}/{path}", reference.registry));
         repository = path.rsplit_once('/').map(|(parent, _)| parent);

@@ -62,7 +62,7 @@ pub fn noise(length: usize) -> Vec<u8> {
 }
 
 pub fn digest(bytes: &[u8]) -> String {
-    format!("sha256:{:x}", Sha256::digest(bytes))
+    format!("sha256:{}", hex::encode(Sha256::digest(bytes)))
 }
 
 pub fn gzip(bytes: &[u8]) -> Vec<u8> {

@@ -99,7 +99,7 @@ pub(super) fn send(to: &str, packets: u64) -> io::Result<()> {
     loop {
         socket.send(&datagram(END))?;
         if let Some(result) = hear(&mut reached) {
-            let words = result.chunks_exact(8).map(number_of).map(|n| n.to_string());
+            let words = result.as_chunks().0.iter().map(|word| u64::from_be_bytes(*word).to_string());
             io::stdout().write_all(words.collect::<Vec<_>>().join("\n").as_bytes())?;
             return io::stdout().flush();
         }

@@ -48,8 +48,9 @@ pub(super) fn replacement(function: &str) -> Option<u64> {
 pub(super) fn code(literals: Literals) -> Vec<u8> {
     let Literals { real_clock_gettime, real_gettimeofday, page } = literals;
     let mut code = CODE.to_vec();
-    for (place, value) in code.chunks_exact_mut(8).zip([real_clock_gettime, real_gettimeofday, page]) {
-        place.copy_from_slice(&value.to_le_bytes());
+    for (place, value) in code.as_chunks_mut().0.iter_mut().zip([real_clock_gettime, real_gettimeofday, page])
+    {
+        *place = value.to_le_bytes();
     }
     code
 }

@@ -8,6 +8,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsE
 use std::path::Path;
 use std::sync::Arc;
 
+use fuser::FileType;
 use squall_cluster::exchange;
 
 use super::anchor::Anchor;
@@ -82,11 +83,13 @@ impl Shared {
     }
 
     /// Creates a file, a pipe or a socket; devices are refused.
-    pub fn make_node(&self, place: Place, creator: Creator) -> io::Result<Metadata> {
-        let kind = creator.mode & libc::S_IFMT;
-        if ![libc::S_IFREG, libc::S_IFIFO, libc::S_IFSOCK].contains(&kind) {
-            return Err(os(libc::EPERM));
-        }
+    pub fn make_node(&self, place: Place, kind: FileType, creator: Creator) -> io::Result<Metadata> {
+        let kind = match kind {
+            FileType::RegularFile => libc::S_IFREG,
+            FileType::NamedPipe => libc::S_IFIFO,
+            FileType::Socket => libc::S_IFSOCK,
+            _ => return Err(os(libc::EPERM)),
+        };
         self.appear(place, |path| {
             let name = CString::new(path.as_os_str().as_bytes())?;
             // SAFETY: the path is a C string.

@@ -5,13 +5,13 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
-    InitFlags, IoctlFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate,
-    ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen, ReplyStatfs, ReplyWrite,
-    Request, TimeOrNow, WriteFlags,
+    Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
+    InitFlags, IoctlFlags, KernelConfig, LockOwner, Mode, OpenFlags, Owner, RenameFlags, ReplyAttr,
+    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen, ReplyStatfs,
+    ReplyWrite, Request, SecurityContext, SetAttr, WriteFlags,
 };
 use squall_cluster::{DiskCall, DiskDecision};
 
@@ -122,10 +122,6 @@ impl Server {
         });
     }
 
-    fn creator(&self, request: &Request, mode: u32) -> Creator {
-        Creator { uid: request.uid(), gid: request.gid(), mode }
-    }
-
     /// The parts of `setattr`, in the order in which the kernel's own file systems take them.
     fn set_attributes(&self, ino: u64, open: Option<&OpenFile>, change: &AttributeChange) -> io::Result<()> {
         if change.uid.is_some() || change.gid.is_some() {
@@ -148,10 +144,16 @@ fn place(parent: INodeNo, name: &OsStr) -> Place {
     Place { folder: parent.0, name: OsString::from(name) }
 }
 
+fn creator(owner: Owner, mode: Mode) -> Creator {
+    Creator { uid: owner.uid, gid: owner.gid, mode: mode.bits().into() }
+}
+
 impl Filesystem for Server {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Not there in old kernels, and only a gain in speed.
         config.add_capabilities(InitFlags::FUSE_PARALLEL_DIROPS).ok();
+        // With it, a direct write that a full disk cuts short would fail with `EIO`.
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         Ok(())
     }
 
@@ -179,20 +181,13 @@ impl Filesystem for Server {
         &self,
         _: &Request,
         ino: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _ctime: Option<SystemTime>,
+        asked: SetAttr,
         handle: Option<FileHandle>,
-        _crtime: Option<SystemTime>,
-        _chgtime: Option<SystemTime>,
-        _bkuptime: Option<SystemTime>,
-        _flags: Option<BsdFileFlags>,
+        _kill_suid_gid: bool,
         reply: ReplyAttr,
     ) {
+        let SetAttr { mode, uid, gid, size, atime, mtime, .. } = asked;
+        let mode = mode.map(|mode| mode.bits().into());
         let change =
             AttributeChange { mode, uid, gid, size, times: [atime.map(timespec), mtime.map(timespec)] };
         let open = handle.and_then(|handle| self.shared.handle(handle.0).ok());
@@ -219,37 +214,51 @@ impl Filesystem for Server {
 
     fn mknod(
         &self,
-        request: &Request,
+        _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        kind: FileType,
+        mode: Mode,
+        _umask: Mode,
         _device: u32,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let place = place(parent, name);
         let decision = self.decide_place(DiskCall::Create, &place, true);
-        self.answer_entry(decision, || self.shared.make_node(place, self.creator(request, mode)), reply);
+        self.answer_entry(decision, || self.shared.make_node(place, kind, creator(owner, mode)), reply);
     }
 
     fn mkdir(
         &self,
-        request: &Request,
+        _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        mode: Mode,
+        _umask: Mode,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let place = place(parent, name);
         let decision = self.decide_place(DiskCall::Create, &place, true);
-        self.answer_entry(decision, || self.shared.make_folder(place, self.creator(request, mode)), reply);
+        self.answer_entry(decision, || self.shared.make_folder(place, creator(owner, mode)), reply);
     }
 
-    fn symlink(&self, request: &Request, parent: INodeNo, name: &OsStr, target: &Path, reply: ReplyEntry) {
+    fn symlink(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: &Path,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+        reply: ReplyEntry,
+    ) {
         let place = place(parent, name);
         let decision = self.decide_place(DiskCall::Create, &place, true);
-        let creator = self.creator(request, 0o777);
+        let creator = creator(owner, Mode::from_bits_retain(0o777));
         self.answer_entry(decision, || self.shared.make_symlink(place, target, creator), reply);
     }
 
@@ -279,6 +288,7 @@ impl Filesystem for Server {
         new_parent: INodeNo,
         new_name: &OsStr,
         flags: RenameFlags,
+        _: Option<Owner>,
         reply: ReplyEmpty,
     ) {
         let (from, to) = (place(parent, name), place(new_parent, new_name));
@@ -286,7 +296,7 @@ impl Filesystem for Server {
         self.answer_empty(decision, || self.shared.rename(&from, &to, flags.bits()), reply);
     }
 
-    fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, reply: ReplyOpen) {
+    fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, _kill_suid_gid: bool, reply: ReplyOpen) {
         let decision = self.decide(DiskCall::Open, ino.0, 0, || false);
         let work = || Ok(self.shared.add_handle(self.shared.open(ino.0, flags.0)?));
         self.answer(decision, work, move |result| match result {
@@ -297,18 +307,21 @@ impl Filesystem for Server {
 
     fn create(
         &self,
-        request: &Request,
+        _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
-        flags: i32,
+        mode: Mode,
+        _umask: Mode,
+        flags: OpenFlags,
+        _kill_suid_gid: bool,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let place = place(parent, name);
         let decision = self.decide_place(DiskCall::Create, &place, true);
         let work = || {
-            let (metadata, open) = self.shared.create(place, self.creator(request, mode), flags)?;
+            let (metadata, open) = self.shared.create(place, creator(owner, mode), flags.0)?;
             Ok((self.attributes(&metadata)?, self.shared.add_handle(open)))
         };
         self.answer(decision, work, move |result| match result {
@@ -457,9 +470,10 @@ impl Filesystem for Server {
         handle: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
+        let mode = mode.bits();
         let (size, open) = match self.shared.handle(handle.0).and_then(|open| Ok((open.size()?, open))) {
             Ok(found) => found,
             Err(error) => return reply.error(error.into()),

@@ -267,7 +267,7 @@ fn stubborn() {
     term.add(nix::sys::signal::Signal::SIGTERM);
     term.thread_block().unwrap();
     println!("ready");
-    for number in 0_u64.. {
+    for number in 0..=u64::MAX {
         std::fs::write("counter", number.to_string()).unwrap();
         std::thread::sleep(Duration::from_millis(1));
     }

@@ -44,7 +44,7 @@ impl<'a> Frame<'a> {
 
     /// The limit on concurrent streams that it sets, if any.
     pub fn streams_max(self) -> Option<u32> {
-        let mut settings = (self.kind == SETTINGS).then_some(self.payload)?.chunks_exact(6);
+        let mut settings = (self.kind == SETTINGS).then_some(self.payload)?.as_chunks::<6>().0.iter();
         settings.find_map(|it| it.strip_prefix(&[0, 3])?.try_into().ok()).map(u32::from_be_bytes)
     }
 

@@ -189,7 +189,7 @@ pub(super) fn hint(trails: Option<&Trails>) -> Option<String> {
     let of_nodes = activity.actions.iter().filter(|it| it.host != super::trails::CLIENTS);
     of_nodes.flat_map(|it| &activity.stacks[it.stack]).all(|it| it.line.is_none()).then(|| {
         "No lines are named, because the programs have no debug information that squall reads. Build them with `-g` (Cargo: `debug = 1`; Go: no \
-         `-ldflags=-w`), and do not strip them. Of interpreters, it reads CPython 3.8 to 3.14, Node.js 20 to 24 and Java 17 to 25."
+         `-ldflags=-w`), and do not strip them. Of interpreters, it reads CPython 3.8 to 3.15, Node.js 20 to 26 and Java 17 to 25."
             .into()
     })
 }

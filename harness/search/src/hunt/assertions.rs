@@ -55,5 +55,5 @@ pub(super) fn add_features(features: &mut Features, history: &History, dir: &Pat
     let results = SdkAssertion::all(history).filter(|(_, it)| it.holds.is_some());
     features.seen.extend(results.map(|(note, _)| mix(4, note.text.as_bytes())));
     let edges = std::fs::read(dir.join(COVERAGE_FILE)).unwrap_or_default();
-    features.seen.extend(edges.chunks_exact(4).take(EDGES_MAX).map(|edge| mix(6, edge)));
+    features.seen.extend(edges.as_chunks::<4>().0.iter().take(EDGES_MAX).map(|edge| mix(6, edge)));
 }

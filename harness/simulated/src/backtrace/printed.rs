@@ -38,11 +38,11 @@ fn of_python<'a>(lines: &[&'a str]) -> Option<(&'a str, Vec<Location>)> {
 fn of_go<'a>(lines: &[&'a str]) -> Option<(&'a str, Vec<Location>)> {
     let first = lines.iter().position(|it| it.starts_with("goroutine ") && it.ends_with("[running]:"))?;
     let message = lines[..first].iter().rfind(|it| it.contains("panic") || it.starts_with("fatal error"))?;
-    let frame = |pair: &[&str]| {
+    let frame = |pair: &[&str; 2]| {
         let (file, rest) = pair[1].strip_prefix('\t')?.rsplit_once(':')?;
         location(pair[0].strip_suffix(')')?.rsplit_once('(')?.0, file, rest.split(' ').next()?)
     };
-    let frames = lines[first + 1..].chunks_exact(2).map_while(frame);
+    let frames = lines[first + 1..].as_chunks().0.iter().map_while(frame);
     Some((message, frames.filter(|it| it.function != "panic" && !is_of_a_runtime(&it.function)).collect()))
 }
 

@@ -1,4 +1,4 @@
-//! Reads the frames of CPython 3.8 to 3.14. In a build with another layout, no frame has a code object.
+//! Reads the frames of CPython 3.8 to 3.15. In a build with another layout, no frame has a code object.
 
 use std::iter::successors;
 
@@ -71,6 +71,7 @@ const V12: Layout = Layout {
 const V13: Layout =
     Layout { threads: [640, 7344], thread_id: 152, frame: &[72], instructions: Some(200), ..V12 };
 const V14: Layout = Layout { threads: [816, 7344], instructions: Some(208), ..V13 };
+const V15: Layout = Layout { threads: [944, 7336], thread_id: 176, ..V14 };
 
 /// Offsets that all versions share: an object's type and length, a thread's successor, the flags of a string, the data of `bytes`.
 const TYPE: u64 = 8;
@@ -94,7 +95,7 @@ impl Python {
     pub fn of(exports: &Exports, file: &str, memory: &Memory) -> Option<Python> {
         let minor = exports.get("Py_Version").and_then(|at| memory.number(at + 2, 1));
         let minor = minor.or_else(|| (8..=10).find(|it| file.contains(&format!("python3.{it}"))))?;
-        let layout = *[V8, V8, V10, V11, V12, V13, V14].get(minor.checked_sub(8)? as usize)?;
+        let layout = *[V8, V8, V10, V11, V12, V13, V14, V15].get(minor.checked_sub(8)? as usize)?;
         Some(Python {
             minor,
             layout,
@@ -191,7 +192,7 @@ fn line_offset(table: &[u8], instruction: u64) -> Option<i64> {
 /// The same in 3.10, whose table has pairs of bytes and lines.
 fn old_line_offset(table: &[u8], byte: u64) -> Option<i64> {
     let (mut end, mut line) = (0, 0);
-    table.chunks_exact(2).find_map(|pair| {
+    table.as_chunks::<2>().0.iter().find_map(|pair| {
         end += u64::from(pair[0]);
         line += if pair[1] == 0x80 { 0 } else { i64::from(pair[1] as i8) };
         (byte < end).then_some(line)
@@ -200,7 +201,7 @@ fn old_line_offset(table: &[u8], byte: u64) -> Option<i64> {
 
 /// The same before 3.10, where a pair's lines apply after its bytes.
 fn oldest_line_offset(table: &[u8], byte: u64) -> i64 {
-    let passed = table.chunks_exact(2).scan(0, |end, pair| {
+    let passed = table.as_chunks::<2>().0.iter().scan(0, |end, pair| {
         *end += u64::from(pair[0]);
         (*end <= byte).then_some(i64::from(pair[1] as i8))
     });

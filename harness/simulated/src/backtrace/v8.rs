@@ -1,4 +1,4 @@
-//! Reads the frames of JavaScript in Node.js 20 to 24, with the offsets that V8 exports for debuggers.
+//! Reads the frames of JavaScript in Node.js 20 to 26, with the offsets that V8 exports for debuggers.
 
 use std::collections::BTreeMap;
 
@@ -144,18 +144,27 @@ impl Heap<'_> {
         let table =
             self.typed(table, "type_ByteArray__").or_else(|| self.typed(table, "type_TrustedByteArray__"))?;
         let bytes = self.memory.bytes(table - 1 + ARRAY_DATA, self.at(table, ARRAY_LENGTH)? >> 32)?;
-        let numbers = Vec::from_iter(bytes.split_inclusive(|it| it & 0x80 == 0).map(|digits| {
-            let value = digits.iter().take(5).rev().fold(0, |sum, it| sum << 7 | i64::from(it & 0x7f));
-            value >> 1 ^ -(value & 1)
-        }));
-        let (mut offset, mut position) = (header - 2, 0);
-        let entry = |pair: &[i64]| {
-            // The sign tells statements from expressions.
-            (offset, position) = (offset + pair[0].max(!pair[0]), position + pair[1]);
-            Some((offset, usize::try_from((position >> 1) - 1).ok()?))
-        };
-        numbers.chunks_exact(2).map(entry).collect()
+        decode_positions(&bytes, header - 2)
     }
+}
+
+/// Reads a table of positions: pairs of differences in offset and in position, from `offset` and 0.
+fn decode_positions(table: &[u8], mut offset: i64) -> Option<Vec<(i64, usize)>> {
+    let numbers = Vec::from_iter(
+        table
+            .split_inclusive(|it| it & 0x80 == 0)
+            .map(|digits| digits.iter().take(5).rev().fold(0, |sum, it| sum << 7 | i64::from(it & 0x7f))),
+    );
+    // The offset has one flag in its lowest bit, and two from V8 14 on. The first pair is the function's beginning, whose
+    // difference is 0 and which is no statement: only the older form writes that as 1.
+    let flags = if *numbers.first()? == 1 { 1 } else { 2 };
+    let mut position = 0;
+    let entry = |&[later, zigzag]: &[i64; 2]| {
+        offset += later >> flags;
+        position += zigzag >> 1 ^ -(zigzag & 1);
+        Some((offset, usize::try_from((position >> 1) - 1).ok()?))
+    };
+    numbers.as_chunks().0.iter().map(entry).collect()
 }
 
 /// The name of the function whose parameters follow this text.

@@ -119,7 +119,7 @@ impl Model for Length {
             "enqueue" | "push" => (1, op.output.as_int().filter(|_| op.completed < self.until)),
             "drain" => return Ok(None),
             _ if op.outcome == Outcome::Ok && op.output.is_nil() => {
-                (0, Some(0).filter(|_| op.completed < self.until))
+                (0, (op.completed < self.until).then_some(0))
             }
             _ => (-1, None),
         }))

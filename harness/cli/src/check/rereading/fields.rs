@@ -58,7 +58,7 @@ pub(super) fn others<'a>(history: &History, format: Format, renames: &'a Renames
         offer(VIOLATION, Some(renames.notation.keeping_spelling()), |_, _| true, advice.clone());
         offer(
             super::SUCCESS,
-            Some(renames.notation.keeping_spelling()).filter(|_| !renames.is_literal),
+            (!renames.is_literal).then(|| renames.notation.keeping_spelling()),
             if cell.trim() == cell { reads_as_written } else { |_, _| true },
             advice,
         );

@@ -56,7 +56,7 @@ impl<'a> Call<'a> {
             let field = history.meta(op.index as usize).and_then(|it| it.more.get(KEPT));
             let field = field.and_then(|it| match it.as_object() {
                 Some(parts) => parts.iter().find(|part| is_named_part(name, part.0)).map(|part| part.1),
-                None => Some(it).filter(|_| !HOLDERS.contains(&name)),
+                None => (!HOLDERS.contains(&name)).then_some(it),
             });
             Some(Call {
                 op,

@@ -34,6 +34,8 @@ pub fn tests() -> Vec<Test> {
         of("rust", "server.rs", "rustc -g -D warnings", BUILT).needs_program("rustc", "rustc").nightly(),
         of("go", "server.go", "go build", BUILT).needs_program("go", "golang-go"),
         of("python", "server.py", "true", PYTHON),
+        // The interpreter's structures change with each release, and the PATH has a newer one than the distribution.
+        of("the_default_python", "server.py", "true", "python3 -S {dir}/server.py"),
         of("javascript", "server.mjs", "true", "node {dir}/server.mjs").needs_program("node", "nodejs"),
         of("java", "Server.java", JAVAC, "java -cp {dir} Server")
             .needs_program("javac", "default-jdk-headless"),

@@ -96,7 +96,8 @@ fn json(rest: &mut Rest<'_>, pool: &mut Pool, is_quoted: bool, depth: u32) -> Op
     }
     if is_quoted && rest.skip(b"\"\"") {
         let text = rest.take_while(|b| matches!(b, b' '..=b'~') && b != b'"' && b != b'\\');
-        return Some(pool.name(str::from_utf8(text).ok()?)).filter(|_| rest.skip(b"\"\""));
+        let name = pool.name(str::from_utf8(text).ok()?);
+        return rest.skip(b"\"\"").then_some(name);
     }
     if depth == DEPTH_MAX || !rest.skip(b"[") {
         return rest.int().map(Value::Int);

@@ -13,7 +13,7 @@ use squall_facts::activity::Location;
 use squall_kernel::arch::StackFrame;
 
 use super::dwarf::Dwarf;
-use super::{Exports, go};
+use super::{Exports, go, symbol};
 use crate::arch::UNWINDING;
 
 /// A function's first address, the one after its last, and its name as the file has it.
@@ -112,7 +112,7 @@ impl Binary {
     pub fn function(&self, at: u64) -> Option<String> {
         let before = &self.functions[..self.functions.partition_point(|(from, ..)| *from <= at)];
         let (.., name) = before.last().filter(|(_, to, _)| at < *to)?;
-        Some(addr2line::demangle_auto(name.into(), None).into_owned())
+        Some(symbol::name(name))
     }
 
     /// The frame of the function that has called the one at `at`. `word` reads the process's memory.

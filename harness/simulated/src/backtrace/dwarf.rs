@@ -48,7 +48,7 @@ impl Dwarf {
         let next = || {
             let addr2line::Frame { function, location, .. } = frames.next().ok()??;
             Some(Location {
-                function: function?.demangle().ok()?.into_owned(),
+                function: super::symbol::name(&function?.raw_name().ok()?),
                 file: location.as_ref().and_then(|it| it.file).unwrap_or_default().to_owned(),
                 line: location.and_then(|it| it.line),
                 is_approximate: false,

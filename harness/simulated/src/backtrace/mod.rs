@@ -10,6 +10,7 @@ mod mappings;
 mod memory;
 mod printed;
 mod python;
+mod symbol;
 mod v8;
 
 use std::collections::BTreeMap;
@@ -267,6 +268,9 @@ pub(crate) fn is_interpreter(process: &Process) -> bool {
 }
 
 fn is_of_a_runtime(name: &str) -> bool {
+    if symbol::is_built_into_rust(name) {
+        return true;
+    }
     let name = name.trim_start_matches(['<', '&', '*']).trim_start_matches("mut ");
     // A Rust function that is generic over its type, such as `<F as core::future::Future>::poll`.
     let is_generic = name.split_once(" as ").is_some_and(|(of, _)| !of.contains("::"));

@@ -55,8 +55,8 @@ struct Marks {
     forced: bool,
     /// Since it last made progress: whether it has spun in a `select`.
     selects: bool,
-    /// The address of the generator that is held while it is probed, or 0, and whether that has shown a cycle.
-    generator: u64,
+    /// The generator that is held while it is probed, if any, and whether that has shown a cycle.
+    generator: select::Generator,
     generator_cycled: bool,
     /// Instructions until it is preempted; 0 if they are not counted.
     steps: u32,
@@ -78,7 +78,7 @@ impl Marks {
         stuck_since: 0,
         forced: false,
         selects: false,
-        generator: 0,
+        generator: select::Generator::NONE,
         generator_cycled: false,
         steps: 0,
         until: 0,

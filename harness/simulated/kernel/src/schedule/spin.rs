@@ -9,7 +9,7 @@
 //! A loop whose state keeps changing has no such cycle, unless `select` gives it one. As a last resort it is preempted
 //! wherever it is, and the run may not repeat.
 
-use super::select::{self, Sighting};
+use super::select::{Generator, Sighting};
 use super::stepping::Stepped;
 use crate::arch::{Instruction, Registers};
 use crate::points::is_readable;
@@ -98,14 +98,14 @@ impl Kernel {
         let is_first_step = self.scheduler.probe.len == 0;
         let marks = *self.marks(self.current as usize);
         let generator = match marks.generator {
-            0 if is_first_step => {
+            Generator::NONE if is_first_step => {
                 self.scheduler.probe.sighting.busy_generator(self.calls, marks.selects, at, program)
             }
-            address => Some(address).filter(|&address| address != 0),
+            held => Some(held).filter(|&held| held != Generator::NONE),
         };
-        if let Some(address) = generator {
-            select::hold(address, program);
-            self.marks(self.current as usize).generator = address;
+        if let Some(generator) = generator {
+            generator.hold(program);
+            self.marks(self.current as usize).generator = generator;
             // These steps have an effect, so their number must not depend on earlier probes.
             self.scheduler.probe.limit = STEPS_MAX;
         } else if is_first_step && (overdue || marks.forced) && self.may_be_released() {
@@ -129,6 +129,9 @@ impl Kernel {
         };
         let probe = &mut self.scheduler.probe;
         if probe.len >= probe.limit {
+            if generator.is_none() {
+                probe.sighting.probe_ends(program);
+            }
             return Stepped::Release;
         }
         let digest = |from: u64, registers: &[u64]| {

@@ -3,6 +3,7 @@
 
 use super::goroutines::{self, Running};
 use super::modes::{Mode, STALL_OCTAVES, spend};
+use super::select::Generator;
 use crate::arch::{Instruction, Registers, decode};
 use crate::points::is_readable;
 use crate::{Call, Kernel, Program, numbers as nr};
@@ -120,9 +121,9 @@ impl Kernel {
     pub fn end_stepping(&mut self) {
         let marks = self.marks(self.current as usize);
         (marks.steps, marks.probed) = (0, false);
-        if marks.generator != 0 {
+        if marks.generator != Generator::NONE {
             let cycled = core::mem::take(&mut marks.generator_cycled);
-            marks.generator = 0;
+            marks.generator = Generator::NONE;
             // Without a cycle, the generator was changed at a moment that depends on real time.
             self.scheduler.probe.counted |= !cycled;
         }

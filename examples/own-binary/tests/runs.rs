@@ -19,10 +19,9 @@ fn main() -> std::process::ExitCode {
     ])
 }
 
-/// Cargo builds examples beside the folder of its tests, and only with `cargo test` as a whole.
+/// Cargo builds examples in a folder beside its binaries, and only with `cargo test` as a whole.
 fn own_binary() -> Command {
-    let test = std::env::current_exe().expect("this test");
-    let built = test.ancestors().nth(2).expect("the profile's folder").join("examples/own-binary");
+    let built = std::path::Path::new(env!("CARGO_BIN_EXE_squall")).with_file_name("examples/own-binary");
     assert!(built.exists(), "build it first: cargo build -p squall --example own-binary");
     Command::new(built)
 }

@@ -194,7 +194,8 @@ while not time.sleep(0.05):
         before = offsets()
         try: getattr(os, name)(*arguments)
         except OSError: print(name, 'kept' if offsets() == before else 'moved', flush=True)";
-    let project = crate::scripted::Scripted::new("exec python3 -S $here/writer.py", "");
+    // Portable builds of Python lack `copy_file_range`.
+    let project = crate::scripted::Scripted::new("exec /usr/bin/python3 -S $here/writer.py", "");
     project.write("writer.py", WRITER);
     let error = "{disk-error: {calls: [fsync], share: 0.5}}";
     project.write(

@@ -67,7 +67,9 @@ static void add(int key, long amount) {
         latest[key] = seen + amount;
         pthread_mutex_unlock(&lock);
     } else if (is("race-plain")) {
-        latest[key] += amount;
+        // `+=` can become one instruction, which the simulation does not split.
+        volatile long seen = latest[key];
+        latest[key] = seen + amount;
     } else if (is("race")) {
         int computes = is("race-computing"), stats = is("race-stat");
         int writes = is("race-pwrite"), flushes = is("race-fsync");

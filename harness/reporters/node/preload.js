@@ -29,7 +29,7 @@ function install() {
   if (/vitest/.test(process.argv[1])) {
     const program = require("node:fs").realpathSync(process.argv[1]);
     const found = /^(.*)\/(vitest\.mjs|dist\/cli\.js)$/.exec(program);
-    if (found && isKnown(found[1], 1, 4)) require("./vitest.js").watch();
+    if (found && isKnown(found[1], 1, 5)) require("./vitest.js").watch();
   }
 }
 

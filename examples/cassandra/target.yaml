@@ -16,7 +16,7 @@ supports: [read, write]
 programs:
   - name: cassandra
     command: >
-      exec java @{dir}/java.options -javaagent:$(ls {dir}/lib/jamm-*.jar) -cp '{dir}/lib/*'
+      exec sh '{dir}/java.sh' @{dir}/java.options -javaagent:$(ls {dir}/lib/jamm-*.jar) -cp '{dir}/lib/*'
       -Dlogback.configurationFile={dir}/logback.xml -Dcassandra.storagedir={data}
       -Dcassandra.config=file://{data}/cassandra.yaml org.apache.cassandra.service.CassandraDaemon
     files:

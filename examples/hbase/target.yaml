@@ -6,7 +6,7 @@ requires: [java, "{dir}/lib/Client.class"]
 install: |
   apt-get install default-jdk-headless maven
   mvn -f '{dir}/pom.xml' dependency:copy-dependencies -DoutputDirectory=lib
-  javac -cp '{dir}/lib/*' -d '{dir}/lib' '{dir}/Client.java'
+  javac --release 17 -cp '{dir}/lib/*' -d '{dir}/lib' '{dir}/Client.java'
 version: "ls lib | sed -n 's/^hbase-server-\\([0-9.]*\\)-hadoop3.jar/\\1/p'"
 promises: linearizable           # a set is one row, and a row has one region server at a time
 supports: [set.add, set.read]
@@ -51,33 +51,33 @@ roles:
               <property name="hbase.regionserver.info.port" value="-1"/>
             </configuration>
         command: mkdir -p webapps/hdfs webapps/datanode webapps/static       # HDFS's web pages are not in the libraries
-      - command: java @java.options org.apache.hadoop.hdfs.server.namenode.NameNode -format -nonInteractive
-    command: [java, "@java.options", org.apache.hadoop.hdfs.server.namenode.NameNode]
+      - command: sh '{dir}/java.sh' @java.options org.apache.hadoop.hdfs.server.namenode.NameNode -format -nonInteractive
+    command: [sh, "{dir}/java.sh", "@java.options", org.apache.hadoop.hdfs.server.namenode.NameNode]
     ready: {port: rpc}
   datanode:
     ports: {data: 9866}
     setup: *configure
-    command: [java, "@java.options", org.apache.hadoop.hdfs.server.datanode.DataNode]
+    command: [sh, "{dir}/java.sh", "@java.options", org.apache.hadoop.hdfs.server.datanode.DataNode]
     ready: {port: data}
   master:
     depends_on: [zookeeper, datanode]
     restart: on-failure          # after a power failure it may be up before HDFS is
     ports: {rpc: 16000}
     setup: *configure
-    command: [java, "@java.options", org.apache.hadoop.hbase.master.HMaster, start]
+    command: [sh, "{dir}/java.sh", "@java.options", org.apache.hadoop.hbase.master.HMaster, start]
     ready: {port: rpc}
   regionserver:
     depends_on: [zookeeper, datanode]
     restart: on-failure
     ports: {client: 16020}
     setup: *configure
-    command: [java, "@java.options", org.apache.hadoop.hbase.regionserver.HRegionServer, start]
+    command: [sh, "{dir}/java.sh", "@java.options", org.apache.hadoop.hbase.regionserver.HRegionServer, start]
     ready: {port: client}
-    jobs: {command: [java, "@java.options", Client, "{zookeeper.endpoints.client}", create]}
+    jobs: {command: [sh, "{dir}/java.sh", "@java.options", Client, "{zookeeper.endpoints.client}", create]}
 
 trouble: ["java.lang.OutOfMemoryError"]
 
 client:
-  command: [java, -cp, "lib:lib/*", -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Client, "{zookeeper.endpoints.client}"]
+  command: [sh, java.sh, -cp, "lib:lib/*", -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Client, "{zookeeper.endpoints.client}"]
 
 vary: {ready_limit: 180s, warm_up: 30s, op_timeout: 10s, recovery_limit: 180s}

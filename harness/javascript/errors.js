@@ -41,6 +41,17 @@ class VerdictError extends Error {
 const MISTAKES = ["TypeError", "RangeError", "ReferenceError"];
 
 /**
+ * The errors that this one only wraps: those of `Promise.any`, or of a block with `using` and of its disposal.
+ * @param {any} error
+ * @returns {unknown[] | undefined}
+ */
+function partsOf(error) {
+  if (error instanceof AggregateError) return error.errors;
+  const isSuppressing = error?.name === "SuppressedError";
+  return isSuppressing ? [error.suppressed, error.error] : undefined;
+}
+
+/**
  * Whether an error is about the system under test, not a bug in the test. If the function that
  * threw it `hasWorked`, it calls its libraries correctly.
  * @param {unknown} error
@@ -52,8 +63,8 @@ function isDriverError(error, hasWorked = false) {
     return typeof error === "object" && error !== null;
   }
   if (error.name === "AssertionError") return false;
-  if (error instanceof AggregateError)
-    return error.errors.every((part) => isDriverError(part, hasWorked));
+  const parts = partsOf(error);
+  if (parts) return parts.every((part) => isDriverError(part, hasWorked));
   if ("syscall" in error) return true;
   if (MISTAKES.includes(error.name)) {
     // `fetch` reports a network error as a TypeError with a cause.
@@ -84,8 +95,9 @@ function sourceOf(error) {
  * @param {object} meta
  */
 function noteOwnSource(error, meta) {
-  if (error instanceof AggregateError) {
-    for (const part of error.errors) noteOwnSource(part, meta);
+  const parts = partsOf(error);
+  if (parts) {
+    for (const part of parts) noteOwnSource(part, meta);
     return;
   }
   const isOutage = (/** @type {unknown} */ it) =>

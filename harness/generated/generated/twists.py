@@ -788,6 +788,7 @@ TWISTS: dict[str, Twist] = {
         changes.careless("async"),
         weight=1,
     ),
+    "cleanup-fails": careless_test("cleanup-fails", "python node"),
     "not-awaited": careless_test("not-awaited", "node"),
     "not-joined": careless_test("not-joined", "python go"),
     "in-a-timer": careless_test("in-a-timer", "node"),

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import builtins
 import os
 import sys
 import threading
-from types import TracebackType
+from types import FrameType, TracebackType
 
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
@@ -36,8 +37,16 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
 
     If the function that raised it `has_worked`, it calls its libraries correctly.
     """
+    if _replaces_an_assertion(error):
+        return False
     if isinstance(error, (OSError, EOFError)):
         return True
+    if type(error).__module__.endswith("concurrent.interpreters"):
+        # The exception of another interpreter arrives only as a description.
+        inner = getattr(getattr(error, "excinfo", None), "type", None)
+        if inner is not None and inner.__module__ == "builtins":
+            built_in = getattr(builtins, inner.__name__, Exception)
+            return issubclass(built_in, (OSError, EOFError))
     if parts := _grouped(error):
         return all(is_driver_error(it, has_worked=has_worked) for it in parts)
     if isinstance(error, AssertionError) and not _is_statement(error):
@@ -50,6 +59,8 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
 
 def follows_driver_error(error: BaseException) -> bool:
     """Whether an exception is a driver's error, or was raised for one and is no assertion."""
+    if _replaces_an_assertion(error):
+        return False
     cause = error.__cause__ or error.__context__
     return is_driver_error(error, has_worked=True) or (
         not isinstance(error, AssertionError)
@@ -99,6 +110,40 @@ def _grouped(error: BaseException) -> list[BaseException]:
     """The parts of an `ExceptionGroup`, which older Pythons have as a library."""
     is_group = any(it.__name__ == "BaseExceptionGroup" for it in type(error).__mro__)
     return list(getattr(error, "exceptions", ())) if is_group else []
+
+
+def _replaces_an_assertion(error: BaseException) -> bool:
+    """Whether `finally` or the end of a `with` raised it, while a failed assertion of the test was on its way out."""
+    import traceback
+
+    lines: dict[FrameType, int] = {}
+    seen = set()
+    while error.__context__ and id(error) not in seen:
+        seen.add(id(error))
+        lines.update(traceback.walk_tb(error.__traceback__))
+        if isinstance(error.__cause__, AssertionError):
+            # `raise … from` converts it on purpose.
+            return False
+        error = error.__context__
+        if isinstance(error, AssertionError) and not is_driver_error(error):
+            frame = error.__traceback__.tb_frame if error.__traceback__ else None
+            return frame in lines and not _may_be_in_except(frame, lines[frame])
+    return False
+
+
+def _may_be_in_except(frame: FrameType, line: int) -> bool:
+    import ast
+    import linecache
+
+    source = "".join(linecache.getlines(frame.f_code.co_filename))
+    try:
+        nodes = ast.walk(ast.parse(source))
+    except SyntaxError:
+        return True
+    return not source or any(
+        isinstance(it, ast.ExceptHandler) and it.lineno <= line <= (it.end_lineno or 0)
+        for it in nodes
+    )
 
 
 def _is_package(file: str) -> bool:

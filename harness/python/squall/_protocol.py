@@ -184,6 +184,8 @@ class _Process:
         try:
             answer = self.perform(request)
         except Fail as error:
+            if not is_driver_error(error):
+                raise
             return {"type": "fail", "error": describe(error), "closed": error.closed}
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):

@@ -100,6 +100,9 @@ function describe(error, seen = new Set()) {
   const inner = [
     error?.cause,
     ...(Array.isArray(error?.errors) ? error.errors : []),
+    ...(names.includes("SuppressedError")
+      ? [error.suppressed, error.error]
+      : []),
   ];
   return [
     ...inner

@@ -1,5 +1,6 @@
 // Books tickets and audits them. Arguments are NAME=VALUE; `careless` names a mistake of the test's author.
 const { randomInt } = require("node:crypto");
+const { readFileSync } = require("node:fs");
 const { Fail, Info, always, workload } = require("squall");
 
 const settings = Object.fromEntries(
@@ -63,6 +64,13 @@ const shop = workload();
 if (settings.own === "yes") {
   shop.operation("book", { value: (draw) => draw.unique }, async (node, op) => {
     await ask(node, "add", op);
+    if (settings.careless === "cleanup-fails") {
+      const isLost = !(await ask(node, "read")).includes(op.value);
+      using _ = {
+        [Symbol.dispose]: () => isLost && readFileSync("absent"),
+      };
+      if (isLost) throw new Error("the ticket is lost");
+    }
     if (settings.careless !== "own-exception") return;
     if (!(await ask(node, "read")).includes(op.value)) throw new Lost();
   });

@@ -54,6 +54,15 @@ def book(shop: Shop, op: squall.Op) -> None:
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
     if CARELESS == "own-exception" and op.value not in shop.ask("set", "read"):
         raise Lost(op.value)
+    if CARELESS == "cleanup-fails":
+        is_booked = False
+        tickets = shop.ask("set", "read")
+        try:
+            demand(op.value in tickets)
+            is_booked = True
+        finally:
+            if not is_booked:
+                raise ConnectionResetError("the booking cannot be cancelled")
     if CARELESS == "in-a-task-group":
         asyncio.run(demand_in_a_task(op.value in shop.ask("set", "read")))
 

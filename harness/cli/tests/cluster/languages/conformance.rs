@@ -228,11 +228,14 @@ impl Suite {
     fn mistakes(&mut self, language: Language) {
         let mut mistakes = vec![("mistake", "workload."), ("nan", "JSON")];
         if language.name == "python" {
-            mistakes.push(("function", "the result of a condition"));
+            mistakes.extend([("function", "the result of a condition"), ("cleanup", "AssertionError")]);
+            assert_eq!(self.act("handled", ())["type"], "fail");
         }
         if language.name == "javascript" {
             mistakes.extend([("promise", "true or false"), ("set", "not JSON"), ("error", "squall.Info")]);
+            mistakes.push(("cleanup", "AssertionError"));
             assert_eq!(self.act("fetch", ())["type"], "info");
+            assert_eq!(self.act("disposal", ())["type"], "info");
         }
         if language.name == "java" {
             let answer = self.act("thread", ());

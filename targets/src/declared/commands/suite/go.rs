@@ -71,7 +71,7 @@ impl Package {
     }
 }
 
-/// What a test has logged as `    file.go:12: text`, and its panic.
+/// What a test has logged as `    file.go:12: text` or written to `t.Output()`, and its panic.
 fn logged(output: &str) -> Vec<String> {
     let (mut all, mut depth) = (Vec::<String>::new(), usize::MAX);
     for line in output.lines() {
@@ -82,6 +82,10 @@ fn logged(output: &str) -> Vec<String> {
         // testify names the file and the test, whose names may contain any word.
         let is_place =
             ["Error Trace:", "Test:", "/"].iter().any(|start| line.trim_start().starts_with(start));
+        let is_written = line.starts_with("    ")
+            && !is_place
+            && !line.trim().is_empty()
+            && !line.trim_start().starts_with("--- ");
         match (text, all.last_mut()) {
             _ if line.starts_with("panic: ") => return [all, vec![line.to_owned()]].concat(),
             (_, Some(last)) if indentation(line) > depth => {
@@ -92,6 +96,11 @@ fn logged(output: &str) -> Vec<String> {
             (Some(text), _) if line.starts_with(' ') => {
                 depth = indentation(line);
                 all.push(text.trim().to_owned());
+            }
+            // `t.Output()` indents like `t.Log`, but names no place.
+            (None, _) if is_written => {
+                depth = indentation(line);
+                all.push(line.trim().to_owned());
             }
             _ => depth = usize::MAX,
         }

@@ -92,6 +92,9 @@ fn without_duration(name: &str) -> &str {
 
 /// The case of a line that says that a test has passed or was skipped.
 fn marked(line: &str) -> Option<Case> {
+    if let Some(name) = line.strip_suffix(" # EXPECTED FAILURE").and_then(|it| it.strip_prefix("✔ ")) {
+        return Some(Case::new(without_duration(name), State::Skipped));
+    }
     let line = line.strip_suffix(" # SKIP").unwrap_or(line);
     let after = |marks: &[&str]| marks.iter().find_map(|mark| line.strip_prefix(mark)).map(without_duration);
     let (before, result) = line.rsplit_once(" ... ").unwrap_or_default();

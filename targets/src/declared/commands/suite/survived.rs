@@ -11,6 +11,24 @@ const REPORT_BYTES: usize = 32 << 10;
 
 /// The errors in `output`, in their order.
 pub(in crate::declared) fn logged_errors(output: &str) -> Vec<LoggedError> {
+    if !output.contains('\u{1b}') {
+        return plain_errors(output);
+    }
+    // Where each line begins without its colours and with them. A report takes whole lines.
+    let (mut plain, mut starts) = (String::new(), vec![(0, 0)]);
+    for line in output.split_inclusive('\n') {
+        plain += &super::without_colours(line);
+        starts.push((plain.len(), starts[starts.len() - 1].1 + line.len()));
+    }
+    let mut all = plain_errors(&plain);
+    for LoggedError { span, .. } in &mut all {
+        let first = starts.partition_point(|(at, _)| *at <= span.start) - 1;
+        *span = starts[first].1..starts[starts.partition_point(|(at, _)| *at < span.end).max(first)].1;
+    }
+    all
+}
+
+fn plain_errors(output: &str) -> Vec<LoggedError> {
     let (mut all, mut start) = (Vec::<LoggedError>::new(), 0);
     for line in output.split_inclusive('\n') {
         if all.last().is_none_or(|last| last.span.end <= start)
@@ -225,6 +243,19 @@ mod tests {
 
     fn behind(margin: &str, error: &str) -> String {
         traceback(error).lines().flat_map(|line| [margin, line, "\n"]).collect()
+    }
+
+    #[test]
+    fn colours_hide_no_report() {
+        let report = format!(
+            "{TRACEBACK}\n  File \x1b[35m\"app.py\"\x1b[0m, line \x1b[35m3\x1b[0m, in \x1b[35m<module>\x1b[0m\n    \
+             serve()\n\x1b[1;35mKeyError\x1b[0m: \x1b[35m1\x1b[0m\n"
+        );
+        let output = format!("\x1b[32mstarted\x1b[0m\n{report}later\n");
+        let [found] = &logged_errors(&output)[..] else { panic!("no report in {output}") };
+        assert_eq!(output[found.span.clone()], report);
+        assert_eq!(read(&output), read(&super::super::without_colours(&output)));
+        assert_eq!(super::super::uncaught(&output, 1).map(|it| it.message).as_deref(), Some("KeyError: 1"));
     }
 
     #[test]

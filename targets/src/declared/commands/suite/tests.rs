@@ -116,3 +116,15 @@ fn ordinary_output_has_no_cases_and_cut_output_does_no_harm() {
         (0..whole.len()).step_by(97).for_each(|end| assert!(read(&whole[..end]).0.len() <= all + 1));
     }
 }
+
+#[test]
+fn what_a_go_test_writes_to_its_output_is_a_message() {
+    let output = "=== RUN   TestA\n    a_test.go:4: retrying: connection refused\n    got 2, want 1\n--- FAIL: TestA (5.25s)\nFAIL\n";
+    assert_eq!(read(output.as_bytes()).0[0].messages, ["retrying: connection refused", "got 2, want 1"]);
+}
+
+#[test]
+fn an_expected_failure_of_node_is_skipped_under_its_name() {
+    let cases = read("✔ known (0.26ms) # EXPECTED FAILURE\nℹ tests 1\nℹ duration_ms 3\n".as_bytes()).0;
+    assert_eq!(Vec::from_iter(cases.iter().map(|it| (&*it.name, it.state))), [("known", State::Skipped)]);
+}

@@ -9,6 +9,7 @@ pub(super) const TRACEBACK: &str = "Traceback (most recent call last):";
 
 /// The error in the `output` of a program that has exited with `code`. The code must be the one that its runtime gives then.
 pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught> {
+    let output = &super::without_colours(output);
     let (message, causes) = match code {
         1 => python(output).or_else(|| node(output)).or_else(|| java(output))?,
         2 => (go(output)?, Vec::new()),

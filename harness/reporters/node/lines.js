@@ -39,17 +39,25 @@ function wrap(owner, method, around) {
 }
 
 /**
- * Whether the major version of the package in a folder is in this range.
+ * Whether the major version of the package in a folder is in this range. Tells squall if not.
  * @param {string} folder
  * @param {number} oldest
  * @param {number} newest
  */
 function isKnown(folder, oldest, newest) {
-  const major = Number.parseInt(
-    JSON.parse(readFileSync(`${folder}/package.json`, "utf8")).version,
-    10,
+  const { name, version } = JSON.parse(
+    readFileSync(`${folder}/package.json`, "utf8"),
   );
-  return oldest <= major && major <= newest;
+  const major = Number.parseInt(version, 10);
+  if (oldest <= major && major <= newest) return true;
+  tellUnknown(`${name} ${major}`);
+  return false;
+}
+
+/** Lets squall warn of a runner that gets no reporter. @param {string} runner with its version */
+function tellUnknown(runner) {
+  unwritten.push(`${stringify({ unknown: runner })}\n`);
+  flush();
 }
 
 /** Keeps the runners that tests start from reporting. */
@@ -228,6 +236,7 @@ module.exports = {
   numbered,
   quietly,
   silenceChildren,
+  tellUnknown,
   uniqueName,
   wrap,
 };

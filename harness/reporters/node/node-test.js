@@ -11,6 +11,7 @@ const {
   now,
   quietly,
   silenceChildren,
+  tellUnknown,
   uniqueName,
   wrap,
 } = require("./lines.js");
@@ -157,7 +158,10 @@ function awaitFirstTest() {
 
 function watch() {
   const major = Number.parseInt(process.versions.node, 10);
-  if (major < 18 || major > 26) return;
+  if (major < 18 || major > 26) {
+    if (process.env.NODE_TEST_CONTEXT) tellUnknown(`Node.js ${major}`);
+    return;
+  }
   const internals = /** @type {any} */ (process);
   const isLoaded = () =>
     internals.moduleLoadList.includes(

@@ -132,9 +132,11 @@ class Plugin:
 
 def install(module: Any) -> None:
     original = module.get_config
-    if int(sys.modules["_pytest"].__version__.split(".")[0]) not in VERSIONS:
+    major = int(sys.modules["_pytest"].__version__.split(".")[0])
+    if major not in VERSIONS:
         # Some of its cases may run through unittest, and a part must not look like the whole.
         lines.is_testing = True
+        lines.append({"unknown": f"pytest {major}"})
         return
     for name, method in vars(Plugin).items():
         if name.startswith("pytest_"):

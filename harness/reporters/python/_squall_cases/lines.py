@@ -6,7 +6,7 @@ import os
 import re
 import time
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from json import dumps
 from types import SimpleNamespace
@@ -119,8 +119,12 @@ def write(
     case["errors"] = [describe(each) for each in chain(error, set())]
     if output:
         case["output"] = output[-OUTPUT_CHARS_MAX:]
+    append(case)
+
+
+def append(fields: Mapping[str, object]) -> None:
     # Lone surrogates are replaced, since strict parsers refuse their escapes.
-    line = (dumps(case, ensure_ascii=False) + "\n").encode(errors="replace")
+    line = (dumps(fields, ensure_ascii=False) + "\n").encode(errors="replace")
     file = REAL.open(PATH, APPEND, 0o666)
     try:
         REAL.write(file, line)

@@ -22,6 +22,7 @@ use super::toolchain;
 use crate::declared::excerpt::{end_of, last_chars};
 use crate::declared::image::ImageOf;
 use crate::declared::part::{Part, rendered};
+use crate::declared::properties::Properties;
 use crate::declared::{CommandOf, Definition, Template};
 
 /// The interval between looks for a node that no fault keeps down or paused.
@@ -367,7 +368,9 @@ impl<'a> Executor<'a> {
         let mut execution =
             Execution { node, timeline, script, ..Execution::new(ended, how, output, invoked) };
         if let Some((reporters, file)) = reporting {
-            traces.reported = reporters.take(host, &file, &command.name, ended == Ended::Passed).await?;
+            let properties = Properties::new(on.recorder.clone());
+            traces.reported =
+                reporters.take(host, &file, &command.name, ended == Ended::Passed, &properties).await?;
         }
         if let Some(reader) = self.reader.as_ref().filter(|_| ended != Ended::Killed) {
             let is_of_workload = matches!(command.kind, Kind::Parallel | Kind::Control);

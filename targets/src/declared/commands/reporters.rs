@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use squall_cluster::{Exit, Node, Program};
 use squall_engine::Error;
+use squall_facts::UNTESTED;
+
+use crate::declared::properties::Properties;
 
 macro_rules! files {
     ($($name:literal),*) => {
@@ -43,12 +46,20 @@ const INSTALL: &str =
     r#"command -p cp -R -- "$1" "$2" && command -p rm -r -- "$1" && exec /bin/sh "$2/prepare.sh""#;
 const LIMIT: Duration = Duration::from_secs(60);
 
+/// The line that names a runner without a reporter.
+#[derive(serde::Deserialize)]
+struct Unknown {
+    unknown: String,
+}
+
 #[derive(Debug)]
 pub(super) struct Reporters {
     /// What `prepare.sh` has printed.
     variables: BTreeMap<String, String>,
     /// The commands that have passed without any reporter.
     silent: Mutex<BTreeSet<String>>,
+    /// The runners whose versions no reporter knows, and of which a warning was given.
+    unknown: Mutex<BTreeSet<String>>,
 }
 
 impl Reporters {
@@ -71,7 +82,7 @@ impl Reporters {
         }
         let pairs = stdout.lines().filter_map(|line| line.split_once('='));
         let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        Ok(Reporters { variables, silent: Mutex::default() })
+        Ok(Reporters { variables, silent: Mutex::default(), unknown: Mutex::default() })
     }
 
     /// Adds them to the variables of an execution. Returns the file that it reports to, unless its command has no use for one.
@@ -95,20 +106,34 @@ impl Reporters {
         Some(file)
     }
 
-    /// Reads and empties that file.
+    /// Reads and empties that file. Returns the lines about cases, and warns of the others.
     pub async fn take(
         &self,
         host: &dyn Node,
         file: &str,
         command: &str,
         has_passed: bool,
+        properties: &Properties,
     ) -> Result<String, Error> {
         const TAKE: &str = r#"[ ! -e "$1" ] || { cat -- "$1" && : > "$1"; }"#;
         let output = host.run(&Program::new("test", ["/bin/sh", "-c", TAKE, "sh", file]), LIMIT).await?;
-        if has_passed && output.stdout.is_empty() {
+        let mut cases = String::new();
+        for line in String::from_utf8_lossy(&output.stdout).split_inclusive('\n') {
+            let Ok(Unknown { unknown: runner }) = serde_json::from_str(line) else {
+                cases.push_str(line);
+                continue;
+            };
+            if self.unknown.lock().unwrap_or_else(PoisonError::into_inner).insert(runner.clone()) {
+                properties.warn(format!(
+                    "{UNTESTED}failures that {runner} retries or does not print, because squall has no reporter for that version; \
+                     switch retries off, or use another version"
+                ));
+            }
+        }
+        if has_passed && cases.is_empty() {
             self.silent.lock().unwrap_or_else(PoisonError::into_inner).insert(command.to_owned());
         }
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        Ok(cases)
     }
 }
 

@@ -93,6 +93,14 @@ pub fn tests() -> Vec<Test> {
         .nightly(),
     ];
     tests.extend(with_python.map(|test| test.needs_program(PYTHON, "python3")));
+    tests.push(
+        Test::new(
+            "an_unknown_version_of_a_runner_gives_a_warning",
+            runners::an_unknown_version_gives_a_warning,
+        )
+        .needs_program(PYTHON, "python3")
+        .needs_program("node", "nodejs"),
+    );
     tests.extend(on_both(
         "pytest_runs",
         "pytest",

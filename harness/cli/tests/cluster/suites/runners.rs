@@ -89,3 +89,25 @@ func TestAdds(t *testing.T) {}
     let files = [("go.mod", "module shop\n\ngo 1.18\n"), ("db_test.go", suite)];
     check(provider, "go test ./...", ["TestAsks", "TestAdds"], &files);
 }
+
+/// Each runner is only as much of one as a reporter needs to see its version.
+pub fn an_unknown_version_gives_a_warning() {
+    let project = Project::new(&[
+        ("vitest/package.json", r#"{"name": "vitest", "version": "99.0.0"}"#),
+        ("vitest/vitest.mjs", ""),
+        ("_pytest/__init__.py", "__version__ = '99.0'"),
+        ("_pytest/config.py", "def get_config(): pass"),
+        ("server.py", SERVER),
+    ]);
+    let target = format!(
+        "name: t\ntest: {{workload: \"node vitest/vitest.mjs && {PYTHON} -c 'import _pytest.config'\", pause: 200ms}}\n\
+         roles: {{db: {{ports: {{a: 7000}}, command: [{PYTHON}, -S, '{{dir}}/server.py', 'no'], ready: {{port: a}}}}}}"
+    );
+    project.write("target.yaml", &target);
+    let done =
+        crate::support::finish(&mut project.campaign("simulated", "targets: [target.yaml]\ntime_limit: 1s"));
+    for runner in ["vitest 99", "pytest 99"] {
+        let warning = format!("warning: not tested: failures that {runner} retries");
+        assert_eq!(done.stderr.matches(&warning).count(), 1, "{}", done.stderr);
+    }
+}

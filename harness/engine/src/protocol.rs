@@ -251,6 +251,12 @@ impl LogPattern {
     pub fn new(text: &str) -> Self {
         LogPattern { text: text.to_owned() }
     }
+
+    /// Whether `output` has it, with its colours or without them.
+    pub(crate) fn is_in(&self, output: &str) -> bool {
+        output.contains(&self.text)
+            || output.contains('\u{1b}') && squall_facts::without_colours(output).contains(&self.text)
+    }
 }
 
 /// Optional: how a node sees its cluster.

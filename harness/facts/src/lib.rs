@@ -4,6 +4,7 @@
 //! the types here, so that a key is spelt once, and rewording a message changes no decision.
 
 pub mod activity;
+mod colours;
 pub mod details;
 pub mod faults;
 pub mod notes;
@@ -12,5 +13,6 @@ mod reasons;
 mod record;
 pub mod story;
 
+pub use colours::without_colours;
 pub use reasons::{Reason, UNTESTED, Warning};
 pub use record::Fields;

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import builtins
 import os
 import sys
 import threading
 from types import FrameType, TracebackType
+
+from ._cleanup import is_cleanup
 
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
@@ -41,12 +42,8 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
         return False
     if isinstance(error, (OSError, EOFError)):
         return True
-    if type(error).__module__.endswith("concurrent.interpreters"):
-        # The exception of another interpreter arrives only as a description.
-        inner = getattr(getattr(error, "excinfo", None), "type", None)
-        if inner is not None and inner.__module__ == "builtins":
-            built_in = getattr(builtins, inner.__name__, Exception)
-            return issubclass(built_in, (OSError, EOFError))
+    if _is_assertion_of_an_interpreter(error):
+        return False
     if parts := _grouped(error):
         return all(is_driver_error(it, has_worked=has_worked) for it in parts)
     if isinstance(error, AssertionError) and not _is_statement(error):
@@ -112,8 +109,25 @@ def _grouped(error: BaseException) -> list[BaseException]:
     return list(getattr(error, "exceptions", ())) if is_group else []
 
 
+def _is_assertion_of_an_interpreter(error: BaseException) -> bool:
+    """The exception of another interpreter arrives only as a description."""
+    inner = getattr(getattr(error, "excinfo", None), "type", None)
+    return (
+        type(error).__module__ == "concurrent.interpreters"
+        and getattr(inner, "__name__", None) == "AssertionError"
+    )
+
+
+def _has_own_assertion(error: BaseException) -> bool:
+    if isinstance(error, AssertionError):
+        return not is_driver_error(error, has_worked=True)
+    return _is_assertion_of_an_interpreter(error) or any(
+        map(_has_own_assertion, _grouped(error))
+    )
+
+
 def _replaces_an_assertion(error: BaseException) -> bool:
-    """Whether `finally` or the end of a `with` raised it, while a failed assertion of the test was on its way out."""
+    """Whether a cleanup raised it, while a failed assertion of the test was on its way out."""
     import traceback
 
     lines: dict[FrameType, int] = {}
@@ -121,29 +135,15 @@ def _replaces_an_assertion(error: BaseException) -> bool:
     while error.__context__ and id(error) not in seen:
         seen.add(id(error))
         lines.update(traceback.walk_tb(error.__traceback__))
-        if isinstance(error.__cause__, AssertionError):
-            # `raise … from` converts it on purpose.
-            return False
+        is_converted = error.__cause__ is error.__context__
         error = error.__context__
-        if isinstance(error, AssertionError) and not is_driver_error(error):
-            frame = error.__traceback__.tb_frame if error.__traceback__ else None
-            return frame in lines and not _may_be_in_except(frame, lines[frame])
+        if _has_own_assertion(error):
+            trace = error.__traceback__
+            if is_converted or trace is None or trace.tb_frame not in lines:
+                return False
+            file = trace.tb_frame.f_code.co_filename
+            return is_cleanup(file, trace.tb_lineno, lines[trace.tb_frame])
     return False
-
-
-def _may_be_in_except(frame: FrameType, line: int) -> bool:
-    import ast
-    import linecache
-
-    source = "".join(linecache.getlines(frame.f_code.co_filename))
-    try:
-        nodes = ast.walk(ast.parse(source))
-    except SyntaxError:
-        return True
-    return not source or any(
-        isinstance(it, ast.ExceptHandler) and it.lineno <= line <= (it.end_lineno or 0)
-        for it in nodes
-    )
 
 
 def _is_package(file: str) -> bool:

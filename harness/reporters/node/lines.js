@@ -50,7 +50,7 @@ function isKnown(folder, oldest, newest) {
   );
   const major = Number.parseInt(version, 10);
   if (oldest <= major && major <= newest) return true;
-  tellUnknown(`${name} ${major}`);
+  tellUnknown(`${/jest/.test(name) ? "jest" : name} ${major}`);
   return false;
 }
 

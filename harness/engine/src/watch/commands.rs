@@ -74,7 +74,7 @@ impl Deployment {
             self.warn_once(what, "an error", &error.message);
         }
         let patterns = self.target.log_patterns();
-        for line in said.lines().filter(|line| patterns.iter().any(|it| line.contains(&it.text))) {
+        for line in said.lines().filter(|line| patterns.iter().any(|it| it.is_in(line))) {
             self.warn_once(what, "`trouble`", line);
         }
     }

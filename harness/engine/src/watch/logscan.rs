@@ -234,7 +234,7 @@ pub fn look_through(
         let length = reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
         read += length as u64;
         let text = String::from_utf8_lossy(&line);
-        if let Some(pattern) = patterns.iter().position(|p| text.contains(&p.text)) {
+        if let Some(pattern) = patterns.iter().position(|p| p.is_in(&text)) {
             found(Place { number, end: read, pattern: pattern as u64 }, &text);
         }
         if length == 0 || read >= bytes {
@@ -268,6 +268,18 @@ mod tests {
         assert_eq!(notes.len(), 1);
         assert_eq!(notes[0].data["line"], 2);
         assert_eq!(notes[0].node.as_deref(), Some("n1"));
+    }
+
+    #[test]
+    fn colours_hide_no_trouble() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("a.log"), "\x1b[1;35mKeyError\x1b[0m: \x1b[35m1\x1b[0m\n").unwrap();
+        for (pattern, count) in [("KeyError: 1", 1), ("\x1b[1;35m", 1), ("KeyError: 2", 0)] {
+            assert_eq!(
+                scan("n1", dir.path(), &[LogPattern::new(pattern)], |_, _| None).unwrap().len(),
+                count
+            );
+        }
     }
 
     #[test]

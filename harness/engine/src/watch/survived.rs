@@ -98,7 +98,7 @@ impl Survived {
             read(target, &log, |report, end, LoggedError { error, ended, .. }| {
                 // A file under `logs` has no times, because it may have been rotated.
                 let seen = logs.written(&log, end).filter(|_| !file.ends_with(logscan::ERASED));
-                let is_trouble = logs.patterns().iter().any(|it| report.contains(&it.text));
+                let is_trouble = logs.patterns().iter().any(|it| it.is_in(report));
                 let has_exit = |explains| self.has_exit(node, seen, &explains);
                 if is_trouble || has_exit(Explains::All) || has_exit(Explains::Only(error.message.clone())) {
                     return;

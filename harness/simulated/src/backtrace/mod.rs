@@ -275,5 +275,8 @@ fn is_of_a_runtime(name: &str) -> bool {
     // A Rust function that is generic over its type, such as `<F as core::future::Future>::poll`.
     let is_generic = name.split_once(" as ").is_some_and(|(of, _)| !of.contains("::"));
     let is_generated = name.contains(".gowrap") || name.contains(".deferwrap") || name.ends_with("-fm");
-    is_generic || is_generated || RUNTIMES.split_whitespace().any(|runtime| name.starts_with(runtime))
+    let is_standard = |name: &str| RUNTIMES.split_whitespace().any(|runtime| name.starts_with(runtime));
+    // A program may implement its own trait for a standard type.
+    let has_own_trait = name.split_once(" as ").is_some_and(|(_, of)| !is_standard(of));
+    is_generic || is_generated || is_standard(name) && !has_own_trait
 }

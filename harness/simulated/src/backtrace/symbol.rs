@@ -8,7 +8,8 @@ pub(super) fn name(symbol: &str) -> String {
 /// Rust's mangling v0 spells out all generic arguments, which can take thousands of characters, and brackets the type of a method.
 fn plain_rust(name: &str) -> String {
     let (mut plain, mut depth, mut previous) = (String::new(), 0, ' ');
-    for c in name.chars() {
+    // A constant argument may be one of the brackets.
+    for c in name.replace("'<'", "_").replace("'>'", "_").chars() {
         match c {
             '<' if depth > 0 || previous == ':' || previous == '_' || previous.is_alphanumeric() => {
                 plain.truncate(plain.trim_end_matches(':').len());
@@ -44,6 +45,8 @@ mod tests {
             ("<app::Log<app::File<u8>, fn() -> u8>>::put::<[u8; 2]>", "app::Log::put", false),
             ("app::serve::<app::Db>::{closure#0}", "app::serve::{closure#0}", false),
             ("<app::Io<u8> as std::io::Read>::read", "<app::Io as std::io::Read>::read", false),
+            ("<app::Wal<'>', '<'>>::append", "app::Wal::append", false),
+            ("<std::fs::File as app::Sink>::put", "<std::fs::File as app::Sink>::put", false),
             ("<dyn app::Store>::open", "<dyn app::Store>::open", false),
             ("<std::fs::File>::sync_all", "std::fs::File::sync_all", true),
             ("<[app::Row]>::sort_by::<app::f>", "<[app::Row]>::sort_by", true),

@@ -228,7 +228,8 @@ impl Suite {
     fn mistakes(&mut self, language: Language) {
         let mut mistakes = vec![("mistake", "workload."), ("nan", "JSON")];
         if language.name == "python" {
-            mistakes.extend([("function", "the result of a condition"), ("cleanup", "AssertionError")]);
+            mistakes.push(("function", "the result of a condition"));
+            mistakes.extend(["cleanup", "rollback"].map(|it| (it, "AssertionError")));
             assert_eq!(self.act("handled", ())["type"], "fail");
         }
         if language.name == "javascript" {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use super::cause::{Sign, shown_by};
 use super::{Case, State, indentation};
 
 /// A line of `go test -json`.
@@ -73,7 +74,8 @@ impl Package {
 
 /// What a test has logged as `    file.go:12: text` or written to `t.Output()`, and its panic.
 fn logged(output: &str) -> Vec<String> {
-    let (mut all, mut depth) = (Vec::<String>::new(), usize::MAX);
+    // Each message, and whether it names its place.
+    let (mut all, mut depth) = (Vec::<(String, bool)>::new(), usize::MAX);
     for line in output.lines() {
         let after_place =
             line.trim_start().split_once(".go:").filter(|(file, _)| !file.contains([' ', '\t']));
@@ -82,30 +84,46 @@ fn logged(output: &str) -> Vec<String> {
         // testify names the file and the test, whose names may contain any word.
         let is_place =
             ["Error Trace:", "Test:", "/"].iter().any(|start| line.trim_start().starts_with(start));
-        let is_written = line.starts_with("    ")
-            && !is_place
-            && !line.trim().is_empty()
-            && !line.trim_start().starts_with("--- ");
         match (text, all.last_mut()) {
-            _ if line.starts_with("panic: ") => return [all, vec![line.to_owned()]].concat(),
-            (_, Some(last)) if indentation(line) > depth => {
+            _ if line.starts_with("panic: ") => {
+                all.push((line.to_owned(), true));
+                break;
+            }
+            (_, Some((last, _))) if indentation(line) > depth => {
                 if !is_place {
                     last.extend([if last.is_empty() { "" } else { "\n" }, line.trim()]);
                 }
             }
             (Some(text), _) if line.starts_with(' ') => {
                 depth = indentation(line);
-                all.push(text.trim().to_owned());
+                all.push((text.trim().to_owned(), true));
             }
-            // `t.Output()` indents like `t.Log`, but names no place.
-            (None, _) if is_written => {
-                depth = indentation(line);
-                all.push(line.trim().to_owned());
+            _ => {
+                depth = usize::MAX;
+                if line.starts_with("    ") && after_place.is_none() && is_sentence(line.trim()) {
+                    all.push((line.trim().to_owned(), false));
+                }
             }
-            _ => depth = usize::MAX,
         }
     }
-    all
+    // `t.Output()` names no place, and also carries logs. So its lines can only make a failure more serious.
+    let last_placed = all.iter().rposition(|(_, is_placed)| *is_placed);
+    let counts = |at: usize, text: &str| match shown_by(text, None) {
+        Sign::Assertion => true,
+        Sign::Outage => false,
+        Sign::Error | Sign::Mixed => last_placed.is_none_or(|last| last < at),
+    };
+    let kept = all.into_iter().enumerate().filter(|(at, (text, is_placed))| *is_placed || counts(*at, text));
+    kept.map(|(_, (text, _))| text).collect()
+}
+
+/// Whether a line is neither the record of a logger, nor data, nor the result of a subtest.
+fn is_sentence(line: &str) -> bool {
+    let first = line.split(' ').next().unwrap_or_default();
+    let is_time =
+        first.starts_with(|c: char| c.is_ascii_digit()) && first.matches(['/', '-', ':']).count() > 1;
+    let is_record = is_time || ["level=", "msg="].iter().any(|key| line.contains(key));
+    !line.is_empty() && !is_record && !line.starts_with(['"', '{', '}', '[', ']', '-'])
 }
 
 /// Reads the events of `go test -json`. Also returns the text with each event replaced by its output, and without events.

@@ -24,6 +24,7 @@ pub(super) use cause::{Cause, Rules, Sign};
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
 pub(super) use reported::merge as with_reported;
+pub(super) use squall_facts::without_colours;
 pub(in crate::declared) use survived::{logged_errors, reports_signal};
 pub(super) use totals::totals;
 pub(in crate::declared) use uncaught::uncaught;
@@ -102,17 +103,6 @@ pub(super) fn read(stream: &[u8], other: &[u8]) -> (Vec<Case>, String) {
     let (of_junit, text) = junit::read_within(&text);
     cases.extend(of_junit);
     (cases, text)
-}
-
-/// Removes a terminal's control sequences.
-pub(super) fn without_colours(text: &str) -> String {
-    let mut pieces = text.split("\u{1b}[");
-    let first = pieces.next().unwrap_or_default().to_owned();
-    pieces.fold(first, |mut plain, piece| {
-        let rest = piece.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, ';' | '?'));
-        plain.push_str(rest.strip_prefix(|c: char| c.is_ascii_alphabetic()).unwrap_or(rest));
-        plain
-    })
 }
 
 /// The number of blanks before a line's text.

@@ -118,9 +118,23 @@ fn ordinary_output_has_no_cases_and_cut_output_does_no_harm() {
 }
 
 #[test]
-fn what_a_go_test_writes_to_its_output_is_a_message() {
-    let output = "=== RUN   TestA\n    a_test.go:4: retrying: connection refused\n    got 2, want 1\n--- FAIL: TestA (5.25s)\nFAIL\n";
-    assert_eq!(read(output.as_bytes()).0[0].messages, ["retrying: connection refused", "got 2, want 1"]);
+fn what_a_go_test_writes_to_its_output_counts_unless_it_is_a_log() {
+    const REFUSED: &str = "a_test.go:4: connection refused";
+    for (lines, sign) in [
+        (&["got 2, want 1"][..], Sign::Assertion),
+        (&[REFUSED, "/read: got 2, want 1"], Sign::Mixed),
+        (&["got 2, want 1", REFUSED], Sign::Mixed),
+        (&[REFUSED, "the balance is 2"], Sign::Error),
+        (&["a_test.go:4: the balance is 2", "connection closed"], Sign::Error),
+        (&["a_test.go:4: got 2, want 1", "connection closed"], Sign::Assertion),
+        (&["time=12:00 level=INFO msg=reading want=1", REFUSED], Sign::Outage),
+        (&["\"want\": 1", "config file missing", REFUSED], Sign::Outage),
+        (&[REFUSED, "2027/01/08 12:00:00 closing the client"], Sign::Outage),
+    ] {
+        let output =
+            format!("=== RUN   TestA\n    {}\n--- FAIL: TestA (5.25s)\nFAIL\n", lines.join("\n    "));
+        assert_eq!(Sign::of(&read(output.as_bytes()).0[0]), sign, "{output}");
+    }
 }
 
 #[test]

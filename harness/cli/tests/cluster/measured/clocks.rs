@@ -1,12 +1,12 @@
 //! Faults of clocks, seen by the wall clock and the monotonic clock as a program of the node reads them, in one breath.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use serde_json::json;
 use squall_cluster::Capability;
 
-use super::probe::monotonic;
+use super::probe::both_clocks;
 use super::stage::{Line, ProbeTarget, Stage};
 
 /// Nanoseconds of a second.
@@ -17,11 +17,11 @@ async fn read(line: &mut Line) -> (i64, i64) {
     serde_json::from_str(&line.ask("clock").await).unwrap()
 }
 
-/// By how much a node's wall clock is ahead of the machine's, which nobody moves: give or take how long the asking took.
+/// By how much a node's wall clock is ahead of the machine's, which nobody moves.
 async fn ahead(line: &mut Line) -> i64 {
     let (wall, at) = read(line).await;
-    let machine = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as i64;
-    wall - (machine - (monotonic() as i64 - at))
+    let (machine, now) = both_clocks();
+    wall - (machine - (now - at))
 }
 
 fn near(nanos: i64, seconds: f64) {

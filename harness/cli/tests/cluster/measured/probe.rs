@@ -77,6 +77,19 @@ pub fn monotonic() -> u64 {
     time.tv_sec() as u64 * 1_000_000_000 + time.tv_nsec() as u64
 }
 
+/// The wall clock and the monotonic clock at one instant, nanoseconds. A thread can be preempted between two readings,
+/// so they are repeated until the monotonic clock shows that it was not.
+pub fn both_clocks() -> (i64, i64) {
+    loop {
+        let before = monotonic();
+        let wall = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |t| t.as_nanos() as i64);
+        let after = monotonic();
+        if after - before < 1_000_000 {
+            return (wall, after as i64);
+        }
+    }
+}
+
 /// A datagram: its number, when it was sent, and bytes that follow from its number.
 fn datagram(number: u64, size: usize) -> Vec<u8> {
     let mut bytes = number.to_be_bytes().to_vec();
@@ -137,10 +150,7 @@ fn answer(words: &[&str], seen: &Seen, dialled: &mut HashMap<String, TcpStream>)
             Err(error) => met(&error),
         },
         ["talk", name] => talk(&dialled[name]),
-        ["clock"] => {
-            let wall = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |t| t.as_nanos() as i64);
-            json!([wall, monotonic()]).to_string()
-        }
+        ["clock"] => json!(both_clocks()).to_string(),
         ["spin"] => {
             for _ in 0..50_000_000_u64 {
                 seen.spins.fetch_add(1, Relaxed);

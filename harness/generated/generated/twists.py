@@ -789,6 +789,9 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "cleanup-fails": careless_test("cleanup-fails", "python node"),
+    "cleanup-fails-after-a-lookup": careless_test(
+        "cleanup-fails-after-a-lookup", "python"
+    ),
     "not-awaited": careless_test("not-awaited", "node"),
     "not-joined": careless_test("not-joined", "python go"),
     "in-a-timer": careless_test("in-a-timer", "node"),

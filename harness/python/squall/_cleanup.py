@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 def is_cleanup(file: str, raised_at: int, line: int) -> bool:
-    """Whether `line` ran while an assertion from the line `raised_at` was on its way out. False without the source."""
+    """Whether `line` ran while an error from the line `raised_at` was on its way out. False without the source."""
     import ast
     import linecache
 

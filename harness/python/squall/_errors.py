@@ -38,7 +38,7 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
 
     If the function that raised it `has_worked`, it calls its libraries correctly.
     """
-    if _replaces_an_assertion(error):
+    if _replaces_a_failure(error):
         return False
     if isinstance(error, (OSError, EOFError)):
         return True
@@ -56,7 +56,7 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
 
 def follows_driver_error(error: BaseException) -> bool:
     """Whether an exception is a driver's error, or was raised for one and is no assertion."""
-    if _replaces_an_assertion(error):
+    if _replaces_a_failure(error):
         return False
     cause = error.__cause__ or error.__context__
     return is_driver_error(error, has_worked=True) or (
@@ -126,24 +126,47 @@ def _has_own_assertion(error: BaseException) -> bool:
     )
 
 
-def _replaces_an_assertion(error: BaseException) -> bool:
-    """Whether a cleanup raised it, while a failed assertion of the test was on its way out."""
+def _replaces_a_failure(error: BaseException) -> bool:
+    """Whether a cleanup raised it, while a failed assertion or a bug of the test was on its way out."""
     import traceback
 
     lines: dict[FrameType, int] = {}
     seen = set()
+    is_declared = False
     while error.__context__ and id(error) not in seen:
         seen.add(id(error))
         lines.update(traceback.walk_tb(error.__traceback__))
         is_converted = error.__cause__ is error.__context__
+        # The handler that has raised this would have caught a bug too.
+        is_declared |= isinstance(error, (Fail, Info)) and _is_raised_by_test(error)
         error = error.__context__
-        if _has_own_assertion(error):
-            trace = error.__traceback__
-            if is_converted or trace is None or trace.tb_frame not in lines:
-                return False
+        is_assertion = _has_own_assertion(error)
+        if not is_assertion and (is_declared or not _is_bug(error)):
+            continue
+        trace = error.__traceback__
+        if not is_converted and trace is not None and trace.tb_frame in lines:
             file = trace.tb_frame.f_code.co_filename
-            return is_cleanup(file, trace.tb_lineno, lines[trace.tb_frame])
+            if is_cleanup(file, trace.tb_lineno, lines[trace.tb_frame]):
+                return True
+        if is_assertion:
+            break
     return False
+
+
+def _is_bug(error: BaseException) -> bool:
+    """Whether it is a built-in exception of the test's own code, such as a `KeyError`."""
+    return (
+        isinstance(error, Exception)
+        and type(error).__module__ == "builtins"
+        and not isinstance(error, (OSError, EOFError))
+        and not _grouped(error)
+        and _is_raised_by_test(error)
+    )
+
+
+def _is_raised_by_test(error: BaseException) -> bool:
+    trace = _origin(error)
+    return trace is not None and is_own(trace.tb_frame.f_code.co_filename)
 
 
 def _is_package(file: str) -> bool:

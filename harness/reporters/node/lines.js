@@ -105,12 +105,12 @@ function describe(error, seen = new Set()) {
   );
   if (error?.code && !message.includes(String(error.code)))
     message = `${error.code}: ${message}`;
+  // The last message decides the kind of a failure, and this wrapper's says nothing.
+  if (names.includes("SuppressedError") && error.error)
+    return [error.suppressed, error.error].flatMap((it) => describe(it, seen));
   const inner = [
     error?.cause,
     ...(Array.isArray(error?.errors) ? error.errors : []),
-    ...(names.includes("SuppressedError")
-      ? [error.suppressed, error.error]
-      : []),
   ];
   return [
     ...inner
@@ -128,6 +128,26 @@ function describe(error, seen = new Set()) {
         ),
     },
   ];
+}
+
+/**
+ * The failure that was on its way out when the disposal of a `using` threw this error. One of a library is left out,
+ * because it is as likely to be about the same outage.
+ * @param {any} error
+ * @returns {any}
+ */
+function replacedBy(error) {
+  let first = error;
+  for (let depth = 0; first?.name === "SuppressedError"; depth++) {
+    if (depth === ERRORS_MAX) return undefined;
+    first = first.suppressed;
+  }
+  if (first === error) return undefined;
+  const place = /^\s+at .*/m.exec(first?.stack)?.[0] ?? "";
+  const isOwn = !/node:|node_modules/.test(place);
+  return isOwn || describe(first).some((it) => it.assertion)
+    ? first
+    : undefined;
 }
 
 /** Lines wait here while a test fakes the file system. @type {string[]} */
@@ -158,8 +178,9 @@ class Reporter {
    * @param {"passed" | "skipped" | "failed"} outcome
    * @param {Described[]} errors
    * @param {string} [output]
+   * @param {Described[]} [replaced]
    */
-  write(name, start, outcome, errors = [], output) {
+  write(name, start, outcome, errors = [], output, replaced) {
     // The clock rounds down.
     const line = {
       runner: this.runner,
@@ -168,6 +189,7 @@ class Reporter {
       end: now() + 0.001,
       outcome,
       errors,
+      replaced,
       output,
     };
     // Strict parsers refuse the escapes of lone surrogates.
@@ -190,11 +212,17 @@ class Reporter {
   fail(name, start, error, errors) {
     /** @type {string | undefined} */
     let output;
+    /** @type {Described[] | undefined} */
+    let replaced;
     quietly(() => {
-      errors = errors ?? describe(error);
+      const first = replacedBy(error);
+      if (first) replaced = describe(first);
+      errors = first
+        ? describe(error, new Set([first]))
+        : (errors ?? describe(error));
       output = stripVTControlCharacters(error.stack).slice(0, OUTPUT_CHARS_MAX);
     });
-    quietly(() => this.write(name, start, "failed", errors, output));
+    quietly(() => this.write(name, start, "failed", errors, output, replaced));
   }
 
   /**

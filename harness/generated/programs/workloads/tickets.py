@@ -54,11 +54,13 @@ def book(shop: Shop, op: squall.Op) -> None:
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
     if CARELESS == "own-exception" and op.value not in shop.ask("set", "read"):
         raise Lost(op.value)
-    if CARELESS == "cleanup-fails":
+    if CARELESS in ("cleanup-fails", "cleanup-fails-after-a-lookup"):
         is_booked = False
         tickets = shop.ask("set", "read")
         try:
-            demand(op.value in tickets)
+            if CARELESS == "cleanup-fails":
+                demand(op.value in tickets)
+            tickets.remove(op.value)
             is_booked = True
         finally:
             if not is_booked:

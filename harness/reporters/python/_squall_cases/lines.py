@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from json import dumps
 from types import SimpleNamespace
 
-from . import CLOCK_OFFSET, PATH
+from . import CLOCK_OFFSET, PATH, replaced
 
 MESSAGE_CHARS_MAX = 4000
 OUTPUT_CHARS_MAX = 16000
@@ -101,6 +101,15 @@ def describe(error: BaseException) -> dict[str, object]:
     }
 
 
+def replaced_by(error: BaseException) -> BaseException | None:
+    """The failure whose clean-up has raised this error."""
+    if error.__context__ is None or is_assertion(error):
+        return None
+    with suppress(Exception):
+        return replaced.find(error, is_assertion)
+    return None
+
+
 def write(
     runner: str,
     name: str,
@@ -116,7 +125,10 @@ def write(
         "end": now(),
         "outcome": outcome,
     }
-    case["errors"] = [describe(each) for each in chain(error, set())]
+    first = None if error is None else replaced_by(error)
+    if first is not None:
+        case["replaced"] = [describe(each) for each in chain(first, set())]
+    case["errors"] = [describe(each) for each in chain(error, {id(first)})]
     if output:
         case["output"] = output[-OUTPUT_CHARS_MAX:]
     append(case)

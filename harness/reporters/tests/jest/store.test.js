@@ -3,6 +3,7 @@ const connect = require("./connect.cjs");
 it("passes", () => {});
 it.skip("skips", () => {});
 it("asserts", () => expect(1).toBe(2));
+it("disposes", () => connect.cannotDispose(() => expect(1).toBe(2)));
 it("connects", () => connect());
 it("hangs", () => new Promise(() => {}), 50);
 it("counts", () => expect.assertions(1));

@@ -4,6 +4,7 @@ const connect = require("./connect.cjs");
 it("passes", () => {});
 it.skip("skips", () => {});
 it("asserts", () => assert.equal(1, 2));
+it("disposes", () => connect.cannotDispose(() => assert.equal(1, 2)));
 it("connects", () => connect());
 it("hangs", () => new Promise(() => {})).timeout(50);
 let attempts = 0;

@@ -5,6 +5,7 @@ import connect from "./connect.cjs";
 it("passes", () => {});
 it.skip("skips", () => {});
 it("asserts", () => assert.equal(1, 2));
+it("disposes", () => connect.cannotDispose(() => assert.equal(1, 2)));
 it("connects", () => connect());
 it(
   "hangs",

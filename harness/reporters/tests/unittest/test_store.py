@@ -29,6 +29,18 @@ class Store(unittest.TestCase):
     def test_connects(self):
         connect()
 
+    def test_replaced(self):
+        try:
+            {}["absent"]
+        finally:
+            connect()
+
+    def test_handled(self):
+        try:
+            {}["absent"]
+        except KeyError:
+            connect()
+
     def test_clock(self):
         frozen = freezegun.freeze_time("2001-01-01")
         frozen.start()

@@ -4,6 +4,7 @@ import connect from "./connect.cjs";
 it("passes", () => {});
 it.skip("skips", () => {});
 it("asserts", () => expect(1).toBe(2));
+it("disposes", () => connect.cannotDispose(() => expect(1).toBe(2)));
 it("connects", () => connect());
 it("hangs", () => new Promise(() => {}), 50);
 let attempts = 0;

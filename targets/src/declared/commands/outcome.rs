@@ -115,7 +115,11 @@ impl Reader {
             let declared = self.rules.cause(&case.messages, exit);
             execution.is_declared_wrong |= declared == Some(Cause::WrongAnswer);
             let cause = declared.or_else(|| match &execution.timeline {
-                Some(it) => weigh(Sign::of(case), it.exposure(case.span.as_ref()), may_have_leftovers),
+                Some(it) => {
+                    let mut seen = it.exposure(case.span.as_ref());
+                    seen.ends_broken &= !case.was_replaced;
+                    weigh(Sign::of(case), seen, may_have_leftovers)
+                }
                 None => Some(Sign::of(case).cause()),
             });
             may_have_leftovers |= cause == Some(Cause::Outage) && !traces.is_calm;

@@ -33,9 +33,11 @@ const FILES: &[(&str, &str)] = files!(
     "prepare.sh",
     "python/_squall_cases/__init__.py",
     "python/_squall_cases/bodies.py",
+    "python/_squall_cases/cleanup.py",
     "python/_squall_cases/for_pytest.py",
     "python/_squall_cases/for_unittest.py",
     "python/_squall_cases/lines.py",
+    "python/_squall_cases/replaced.py",
     "python/sitecustomize.py"
 );
 /// They arrive in the host's data directory, and move to its private `/tmp`. The former is stored with the run, often inside the project, where

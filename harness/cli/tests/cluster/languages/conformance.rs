@@ -230,7 +230,9 @@ impl Suite {
         if language.name == "python" {
             mistakes.push(("function", "the result of a condition"));
             mistakes.extend(["cleanup", "rollback"].map(|it| (it, "AssertionError")));
+            mistakes.push(("lookup", "KeyError"));
             assert_eq!(self.act("handled", ())["type"], "fail");
+            assert_eq!(self.act("declared", ())["type"], "info");
         }
         if language.name == "javascript" {
             mistakes.extend([("promise", "true or false"), ("set", "not JSON"), ("error", "squall.Info")]);

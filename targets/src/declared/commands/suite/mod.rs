@@ -60,6 +60,8 @@ pub(super) struct Case {
     pub span: Option<Range<Duration>>,
     /// Whether its exception is an assertion, if its runner names the class.
     pub is_assertion: Option<bool>,
+    /// Whether its clean-up has failed after it. The last break of a connection may then be the clean-up's.
+    pub was_replaced: bool,
     /// Whether only an experiment can tell the cause of its failure.
     pub is_doubted: bool,
 }
@@ -73,6 +75,7 @@ impl Case {
             output: String::new(),
             span: None,
             is_assertion: None,
+            was_replaced: false,
             is_doubted: false,
         }
     }

@@ -33,6 +33,9 @@ enum Line {
         outcome: Outcome,
         #[serde(default)]
         errors: Vec<Exception>,
+        /// The failure that was on its way out when a clean-up raised `errors`.
+        #[serde(default)]
+        replaced: Vec<Exception>,
         output: Option<String>,
     },
     /// The start or the end of a case whose result is in the runner's text.
@@ -47,29 +50,34 @@ fn words(name: &str) -> BTreeSet<&str> {
     name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect()
 }
 
+fn failure(name: &str, errors: &[Exception]) -> Case {
+    let message = |it: &Exception| without_colours(&format!("{}: {}", it.class, it.message));
+    // Helpers also call `pytest.fail` when they give up waiting.
+    let may_have_waited = errors.iter().any(|it| it.class.rsplit('.').next() == Some("Failed"));
+    let is_assertion = errors.iter().map(|it| it.assertion).max().filter(|_| !may_have_waited);
+    Case { is_assertion, ..Case::failed(name, errors.iter().map(message).collect()) }
+}
+
 /// The cases in `lines`, and those of the `printed` ones that they lack. A command may start a runner without a reporter too.
 pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) -> Vec<Case> {
     let (mut cases, mut marks) = (Vec::new(), BTreeMap::<String, (f64, f64, i32)>::new());
     // A kill can cut the last line.
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
         match serde_json::from_str(line) {
-            Ok(Line::Result { name, start, end, outcome, errors, output }) => {
-                let message = |it: &Exception| without_colours(&format!("{}: {}", it.class, it.message));
-                cases.push(Case {
-                    output: without_colours(&output.unwrap_or_default()),
-                    span: start.zip(end).and_then(|(start, end)| span(start, end)),
-                    // Helpers also call `pytest.fail` when they give up waiting.
-                    is_assertion: errors
-                        .iter()
-                        .map(|it| it.assertion)
-                        .max()
-                        .filter(|_| !errors.iter().any(|it| it.class.rsplit('.').next() == Some("Failed"))),
-                    ..match outcome {
-                        Outcome::Passed => Case::new(&name, State::Passed),
-                        Outcome::Skipped => Case::new(&name, State::Skipped),
-                        Outcome::Failed => Case::failed(&name, errors.iter().map(message).collect()),
-                    }
-                });
+            Ok(Line::Result { mut name, start, end, outcome, errors, replaced, output }) => {
+                let span = start.zip(end).and_then(|(start, end)| span(start, end));
+                let output = without_colours(&output.unwrap_or_default());
+                if !replaced.is_empty() {
+                    let (span, output) = (span.clone(), output.clone());
+                    cases.push(Case { span, output, was_replaced: true, ..failure(&name, &replaced) });
+                    name += " (teardown)";
+                }
+                let case = match outcome {
+                    Outcome::Passed => Case::new(&name, State::Passed),
+                    Outcome::Skipped => Case::new(&name, State::Skipped),
+                    Outcome::Failed => failure(&name, &errors),
+                };
+                cases.push(Case { span, output, ..case });
             }
             Ok(Line::Mark { mark, name, time }) => {
                 // Several packages may have a test of one name.

@@ -66,6 +66,16 @@ pub fn lost_data_never_passes() {
     );
 }
 
+pub fn a_clean_up_hides_no_failure() {
+    let kills = "time_limit: 5s\nschedule:\n  - {at: 500ms, for: 200ms, fault: kill}\n  - {at: 3s, for: 1s, fault: kill}";
+    for (class, failure) in
+        [("CannotCleanUp", "0 not greater than 0"), ("CannotCleanUpAfterLookUp", "KeyError")]
+    {
+        run("simulated", [class, "forgets", ""], kills, 2, &[failure]);
+        run("simulated", [class, "none", ""], kills, 0, &[]);
+    }
+}
+
 pub fn the_first_execution_is_judged_at_once() {
     let first =
         |class, keys, code, texts: &[&str]| run("simulated", [class, "none", keys], KILL, code, texts);

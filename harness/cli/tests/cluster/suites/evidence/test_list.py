@@ -81,6 +81,29 @@ class Raises(unittest.TestCase):
             raise InvoiceNotFound("expected an invoice, but got none")
 
 
+class CannotCleanUp(unittest.TestCase):
+    """Only a restart gives the answer 0, and the next outage meets the clean-up."""
+
+    def check(self, length):
+        self.assertGreater(length, 0)
+
+    def test_keeps(self):
+        patiently(item())
+        time.sleep(1)
+        length = patiently("?")
+        try:
+            self.check(length)
+        finally:
+            for _ in range(0 if length else 50):
+                ask("?")
+                time.sleep(0.1)
+
+
+class CannotCleanUpAfterLookUp(CannotCleanUp):
+    def check(self, length):
+        return dict.fromkeys(range(length))[0]
+
+
 class Hangs(unittest.TestCase):
     def test_1_keeps(self):
         ask(item())

@@ -177,7 +177,8 @@ impl Recorder {
         }
         let mut is_joined = vec![false; self.actions.len()];
         for burst in bursts {
-            let text_of = |it: &usize| String::from_utf8_lossy(&self.actions[*it].1);
+            let text_of =
+                |it: &usize| squall_facts::without_colours(&String::from_utf8_lossy(&self.actions[*it].1));
             let text = String::from_iter(burst.iter().map(text_of));
             let Some((message, stack)) = exception(&text) else { continue };
             let Some(index) = burst.iter().copied().rfind(|it| text_of(it).contains(&format!("{message}\n")))

@@ -7,7 +7,7 @@ use crate::explained::LOAD;
 
 const KILL: &str = "time_limit: 3s\nrecovery_limit: 4s\nschedule: {at: 1s, fault: kill, for: 100ms}\n";
 
-pub fn tests() -> [Test; 6] {
+pub fn tests() -> [Test; 7] {
     let python = |changed: &'static str, words| {
         move || is_told(KILL, ["server.py", "true", PYTHON], ["file.write(data)", changed], words)
     };
@@ -34,6 +34,14 @@ pub fn tests() -> [Test; 6] {
             "a_story_has_the_stack_of_an_exception",
             python("file.write(data if file.tell() < 20 else {}['x'])", "reports “KeyError: 'x'”"),
         ),
+        Test::new(
+            "a_story_has_the_stack_of_a_coloured_exception",
+            python(
+                r"import traceback as t; threading.excepthook = lambda e: print(''.join(t.format_exception(e.exc_value)).replace(', line ', ', line \33[35m').replace('KeyError', '\33[0mKeyError'), file=t.sys.stderr); file.write(data if file.tell() < 20 else {}['x'])",
+                "reports “KeyError: 'x'”",
+            ),
+        )
+        .nightly(),
         Test::new(
             "a_story_tells_of_a_long_sleep",
             python(

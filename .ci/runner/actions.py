@@ -108,7 +108,10 @@ STAND_INS: dict[str, tuple[Callable[[Host, Inputs], None], list[str]]] = {
         ["distribution", "java-version"],
     ),
     "actions/setup-node@v6": (tool("node", "--version"), ["node-version"]),
-    "actions/setup-python@v6": (tool("python3", "-V"), ["python-version-file"]),
+    "actions/setup-python@v6": (
+        tool("python3", "-V"),
+        ["python-version", "python-version-file"],
+    ),
     "dtolnay/rust-toolchain@1.100.1": (tool("cargo", "-V"), ["components", "targets"]),
     "mamba-org/setup-micromamba@v2": (tool("micromamba", "--version"), []),
     "Swatinem/rust-cache@v2": (rust_cache, ["key"]),

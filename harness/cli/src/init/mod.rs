@@ -5,6 +5,7 @@ mod job;
 mod project;
 mod runner;
 mod servers;
+mod workflow;
 mod workload;
 
 use std::fs::{self, OpenOptions};
@@ -78,7 +79,7 @@ pub(crate) fn init(flags: &ArgMatches) -> anyhow::Result<Exit> {
     }
     let language = runners.first().map_or(Language::Python("python3".to_owned()), |it| it.language.clone());
     let workload = Workload::of(&language, &files);
-    let mut texts = vec![workflow(&dir, &runners, subject)];
+    let mut texts = vec![workflow::of(&files, &runners, subject)];
     for (path, text) in [(GUIDE, include_str!("guide.md")), (SKILL, include_str!("SKILL.md"))] {
         texts.push((dir.join(path), text.replace(&format!(" {DESCRIPTION}"), &format!(" {subject}"))));
     }
@@ -149,28 +150,4 @@ fn create(path: &Path, text: &str) -> io::Result<bool> {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
         opened => opened?.write_all(text.as_bytes()).map(|()| true),
     }
-}
-
-/// The workflow and its place. GitHub reads only those at the top of a repository, which may have several projects.
-fn workflow(dir: &Path, runners: &[Runner], subject: &str) -> (PathBuf, String) {
-    let top = dir.ancestors().find(|folder| folder.join(".git").exists()).unwrap_or(dir);
-    let below = dir.strip_prefix(top).unwrap_or(Path::new("")).to_string_lossy();
-    let name = if below.is_empty() {
-        "squall".to_owned()
-    } else {
-        description::plain_name(&format!("squall-{below}"))
-    };
-    // GitHub evaluates `${{` even inside quotes.
-    let folder = description::quoted(&below.replace("${{", "${{ '${{' }}"));
-    let within = |indent: &str| match below.is_empty() {
-        true => String::new(),
-        false => format!("{indent}working-directory: {folder}\n"),
-    };
-    let step = |command: &str| format!("      - run: {command}\n{}", within("        "));
-    let setup: String = runners.iter().map(|runner| step(&runner.install)).collect();
-    let text = include_str!("workflow.yml")
-        .replace(DESCRIPTION, subject)
-        .replace("NAME", &name)
-        .replace("      # SETUP\n", &setup);
-    (top.join(format!(".github/workflows/{name}.yml")), text + &within("          "))
 }

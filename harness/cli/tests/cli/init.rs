@@ -56,9 +56,33 @@ fn the_description_has_the_services_and_every_test_runner() {
         serde_yaml::from_str(&read(&dir, ".github/workflows/squall.yml")).unwrap();
     let steps = &workflow["jobs"]["hunt"]["steps"];
     assert_eq!(
-        [&steps[1]["run"], &steps[2]["run"], &steps[3]["with"]["file"]],
+        [&steps[2]["run"], &steps[4]["run"], &steps[5]["with"]["file"]],
         ["npm ci", "go mod download", "squall.yaml"]
     );
+}
+
+#[test]
+fn the_workflow_installs_the_version_of_the_language_that_the_project_names() {
+    let (python, node) = (("test_mail.py", ""), ("package.json", PACKAGE));
+    let (go, java) = (("mail_test.go", ""), ("src/test/MailTest.java", ""));
+    for (files, language, version) in [
+        ([python, (".python-version", "3.13.2\r\n")], "python", "3.13"),
+        ([python, (".venv/pyvenv.cfg", "home = /usr/bin\nversion = 3.12.3\n")], "python", "3.12"),
+        ([python, (".python-version", "${{ secrets.KEY }}")], "python", "3.15"),
+        ([node, (".nvmrc", "v24.1.0\n")], "node", "24"),
+        ([node, (".nvmrc", "lts/*")], "node", "26"),
+        ([go, ("go.mod", "module mail\n\ngo 1.24\n\ntoolchain go1.26.2\n")], "go", "1.26"),
+        ([java, ("pom.xml", "<java.version>1.8</java.version>")], "java", "8"),
+        ([java, ("build.gradle.kts", "languageVersion = JavaLanguageVersion.of(21)")], "java", "21"),
+    ] {
+        let dir = project(&files);
+        assert_eq!(said(&dir, &["init"]).0, 0);
+        let workflow: serde_json::Value =
+            serde_yaml::from_str(&read(&dir, ".github/workflows/squall.yml")).unwrap();
+        let step = &workflow["jobs"]["hunt"]["steps"][1];
+        assert_eq!(step["with"][format!("{language}-version")], version, "{files:?}");
+        assert!(step["uses"].as_str().unwrap().starts_with(&format!("actions/setup-{language}@")), "{step}");
+    }
 }
 
 #[test]
@@ -84,7 +108,7 @@ fn a_project_within_a_repository_gets_its_workflow_at_the_top() {
     let workflow: serde_json::Value =
         serde_yaml::from_str(&read(&dir, ".github/workflows/squall-my--app.yml")).unwrap();
     let steps = &workflow["jobs"]["hunt"]["steps"];
-    assert_eq!([&steps[1]["working-directory"], &steps[2]["with"]["working-directory"]], ["my: app"; 2]);
+    assert_eq!([&steps[2]["working-directory"], &steps[3]["with"]["working-directory"]], ["my: app"; 2]);
     assert!(read(&dir, "my: app/squall.yaml").contains("workload: pytest\n"));
 }
 

@@ -782,12 +782,18 @@ TWISTS: dict[str, Twist] = {
         named="`no ticket is lost`, which was never evaluated",
         weight=1,
     ),
-    "case-is-not-awaited": Twist(
-        {**CHECKED, "way": "commands", "report": "unittest", "reporter": "yes"},
-        LOSES,
-        changes.careless("async"),
-        weight=1,
-    ),
+    **{
+        name: Twist(
+            {**CHECKED, "way": "commands", "report": "unittest", "reporter": "yes"},
+            LOSES,
+            changes.careless(style),
+            weight=1,
+        )
+        for name, style in (
+            ("case-is-not-awaited", "async"),
+            ("decorator-does-not-await", "decorated"),
+        )
+    },
     "cleanup-fails": careless_test("cleanup-fails", "python node"),
     "cleanup-fails-after-a-lookup": careless_test(
         "cleanup-fails-after-a-lookup", "python"

@@ -58,4 +58,13 @@ async def without_a_loop(self: Tickets) -> None:
 
 if os.environ.get("STORE_CARELESS") == "async":
     Tickets.test_tickets_are_kept = lambda self: without_a_loop(self)  # type: ignore[assignment, method-assign]
+if os.environ.get("STORE_CARELESS") == "decorated":
+
+    def timed(self: Tickets) -> None:
+        async def test_tickets_are_kept() -> None:
+            await without_a_loop(self)
+
+        test_tickets_are_kept()  # type: ignore[unused-coroutine]
+
+    Tickets.test_tickets_are_kept = timed  # type: ignore[method-assign]
 unittest.main(verbosity=1 if "STORE_QUIET" in os.environ else 2)

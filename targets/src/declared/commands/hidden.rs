@@ -14,7 +14,7 @@ use super::judge::FINALLY;
 use super::loading::{is_of_shell, lacks_operator, lacks_program};
 use super::outcome::first_words;
 use super::plan::{Kind, TestCommand};
-use super::suite::{Case, Cause, Rules, Sign, logged_errors, reports_signal};
+use super::suite::{Case, Cause, Rules, Sign, State, logged_errors, reports_signal};
 use crate::declared::properties::Properties;
 
 /// From the least suspicious.
@@ -26,6 +26,8 @@ pub(super) enum Hidden {
     Error,
     /// A script has caught it outside any function, and so has probably not gone on.
     Caught,
+    /// A case of Python has passed, but its `async` body was never awaited.
+    Unawaited,
     /// A script has printed a failed assertion or a wrong answer. It may have tried again, or not.
     Failure,
     /// Another error has ended a thread or a process.
@@ -37,6 +39,7 @@ impl Hidden {
     pub fn doubt(self) -> Option<&'static str> {
         match self {
             Hidden::Outage | Hidden::Error | Hidden::Caught => None,
+            Hidden::Unawaited => Some("the body of a test case had not run"),
             Hidden::Failure => Some("it had printed a failure"),
             Hidden::Death => Some("a thread or a process of it had died"),
         }
@@ -126,7 +129,23 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
         (first_words(it), is_outage)
     });
     let lines = failures.chain(absent).chain(last);
-    traces.chain(lines.filter_map(|(line, is_outage)| Some((weigh(&line, is_outage, false)?, line)))).max()
+    let lines = lines.filter_map(|(line, is_outage)| Some((weigh(&line, is_outage, false)?, line)));
+    let coroutines = output.lines().filter_map(|line| unawaited(line, cases));
+    let is_excused = |line: &String| rules.cause(std::slice::from_ref(line), None) == Some(Cause::Outage);
+    traces.chain(lines).chain(coroutines.filter(|(_, line)| !is_excused(line))).max()
+}
+
+/// Python's warning of a coroutine that has not run. That may be a check, or a whole case behind a decorator without `await`.
+fn unawaited(line: &str, cases: &[Case]) -> Option<(Hidden, String)> {
+    let (_, warning) = line.split_once("RuntimeWarning: ")?;
+    let name = warning.strip_prefix("coroutine '")?.strip_suffix("' was never awaited")?;
+    let function = name.rsplit('.').next();
+    let is_case = |case: &Case| {
+        let plain = case.name.split(['[', ' ']).next().unwrap_or_default();
+        case.state == State::Passed && plain.rsplit(['.', ':']).next() == function
+    };
+    let weight = if cases.iter().any(is_case) { Hidden::Unawaited } else { Hidden::Error };
+    (!name.starts_with("AsyncMockMixin.")).then(|| (weight, first_words(warning)))
 }
 
 /// Whether all that `wrong_answer` matches in a line is counted as zero, as in `lost orders: 0` or `7 sent, 0 lost`.
@@ -179,8 +198,12 @@ impl Told {
         told.insert(name.clone(), *weight);
         let properties = Properties::new(on.recorder.clone());
         if let Some(what) = weight.doubt() {
+            let cure = match weight {
+                Hidden::Unawaited => "let its decorators await it",
+                _ => "let it fail then, as with `set -o pipefail`",
+            };
             let why = format!(
-                "it exited with 0, but {what}: {message}; let it fail then, as with `set -o pipefail`. If the message is harmless, \
+                "it exited with 0, but {what}: {message}; {cure}. If the message is harmless, \
                  let `outage` under `test` match it, and `wrong_answer` not"
             );
             properties.record(FINALLY, &format!("a part of {name}"), None, &why, &[]);

@@ -79,6 +79,11 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
         Test::new("a_clean_up_that_meets_an_outage_hides_no_failure", evidence::a_clean_up_hides_no_failure),
         Test::new(
+            "a_coroutine_of_a_suite_that_never_ran_is_told",
+            evidence::a_coroutine_that_never_ran_is_told,
+        )
+        .nightly(),
+        Test::new(
             "the_first_execution_of_a_suite_is_judged_at_once",
             evidence::the_first_execution_is_judged_at_once,
         ),

@@ -76,6 +76,19 @@ pub fn a_clean_up_hides_no_failure() {
     }
 }
 
+pub fn a_coroutine_that_never_ran_is_told() {
+    let warning = "coroutine 'ForgetsToAwait.check' was never awaited";
+    run("simulated", ["ForgetsToAwait", "none", ""], KILL, 0, &[warning]);
+    run(
+        "simulated",
+        ["IsDecorated", "none", ""],
+        KILL,
+        2,
+        &["IsDecorated.test_keeps", "decorators await it"],
+    );
+    run("simulated", ["IsDecorated", "none", "outage: never awaited"], KILL, 0, &[]);
+}
+
 pub fn the_first_execution_is_judged_at_once() {
     let first =
         |class, keys, code, texts: &[&str]| run("simulated", [class, "none", keys], KILL, code, texts);

@@ -138,3 +138,25 @@ class NeedsData(unittest.TestCase):
 class Alone(unittest.TestCase):
     def test_adds(self):
         self.assertEqual(1 + 1, 2)
+
+
+def timed(test):
+    def run(self):
+        test(self)
+
+    return run
+
+
+class ForgetsToAwait(unittest.IsolatedAsyncioTestCase):
+    async def check(self):
+        self.fail("this does not run")
+
+    async def test_adds(self):
+        patiently(item())
+        self.check()
+
+
+class IsDecorated(ForgetsToAwait):
+    @timed
+    async def test_keeps(self):
+        await self.check()

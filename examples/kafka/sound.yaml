@@ -6,7 +6,7 @@ warm_up: 3s
 time_limit: 20s
 op_timeout: 4s
 ready_limit: 180s
-recovery_limit: 60s
+recovery_limit: 120s
 rate: 100
 targets: [./target.yaml]
 workloads: [{set: {life_min: 30s, life_max: 60s}}]

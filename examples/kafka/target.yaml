@@ -35,6 +35,8 @@ setup:
         broker.heartbeat.interval.ms=500
         broker.session.timeout.ms=3000
         replica.lag.time.max.ms=3000
+        # A node answers only for partitions that it leads. By default it gets its own back up to 5 min after a fault.
+        leader.imbalance.check.interval.seconds=5
         log.cleaner.enable=false
         num.network.threads=1
         num.io.threads=2

@@ -1,4 +1,4 @@
-FROM python:3.11-slim
+FROM python:3.15-slim
 RUN python3 -c "import psycopg2, redis" || pip install --no-cache-dir psycopg2-binary redis
 WORKDIR /srv
 COPY app.py common.py migrate.py worker.py ./

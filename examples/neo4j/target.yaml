@@ -4,6 +4,7 @@ options:
   locks: "yes"                   # whether a transaction first takes the write locks of all nodes that it will use
 requires: [java, "{dir}/lib/Server.class", "{dir}/venv/bin/python"]
 install: |
+  # It needs Java 21 or later on the PATH. Debian 12 has only 17.
   apt-get install default-jdk-headless maven python3-venv
   mvn -f '{dir}/pom.xml' dependency:copy-dependencies -DoutputDirectory=lib
   javac -proc:none -cp '{dir}/lib/*' -d '{dir}/lib' '{dir}/Server.java'
@@ -27,6 +28,7 @@ programs:
         db.tx_log.preallocate=false
         dbms.security.auth_enabled=false
         dbms.usage_report.enabled=false
+        dbms.fleet_manager.enabled=false
 
 ready: {port: client}
 logs: [logs/debug.log]

@@ -4,6 +4,7 @@ options:
   anchored: true                 # whether the bolt `square` anchors its tuples to its input
 requires: [java, ps, /usr/lib/python3/dist-packages/redis, "{dir}/lib/squares.jar"]
 install: |
+  # It needs Java 25 on the PATH. Debian 12 has only 17.
   apt-get install default-jdk-headless maven procps python3-redis redis-server
   mvn -f '{dir}/pom.xml' dependency:copy-dependencies -DoutputDirectory=lib/jars
   javac -proc:none -cp '{dir}/lib/jars/*' -d '{dir}/lib/classes' '{dir}/Squares.java'

@@ -170,7 +170,7 @@ pub fn rabbitmq_keeps_what_is_in_quorum_queues() {
 }
 
 /// The libraries of Kafka, where `examples/kafka` says that they belong.
-pub const KAFKA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/kafka/lib/kafka_2.13-4.1.1.jar");
+pub const KAFKA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/kafka/lib/kafka_2.13-4.4.0.jar");
 
 /// What only the leader has acknowledged is gone with it; what all replicas have is not.
 pub fn kafka_keeps_what_all_replicas_have() {

@@ -10,20 +10,26 @@ use super::{DESCRIPTION, description};
 type Places = &'static [(&'static str, &'static str)];
 const PYTHON: Places = &[
     (".python-version", ""),
+    (".tool-versions", "python "),
     (".venv/pyvenv.cfg", "\nversion = "),
     (".venv/pyvenv.cfg", "\nversion_info = "),
     ("venv/pyvenv.cfg", "\nversion = "),
     ("venv/pyvenv.cfg", "\nversion_info = "),
+    ("pyproject.toml", "\nrequires-python = "),
 ];
-const NODE: Places = &[(".nvmrc", ""), (".node-version", "")];
+const NODE: Places =
+    &[(".nvmrc", ""), (".node-version", ""), (".tool-versions", "nodejs "), ("package.json", "\"node\":")];
 const GO: Places = &[("go.mod", "\ntoolchain go"), ("go.mod", "\ngo ")];
 const JAVA: Places = &[
     (".java-version", ""),
     ("pom.xml", "<java.version>"),
     ("pom.xml", "<maven.compiler.release>"),
+    ("pom.xml", "<maven.compiler.source>"),
     ("build.gradle", "JavaLanguageVersion.of("),
     ("build.gradle.kts", "JavaLanguageVersion.of("),
     ("build.gradle.kts", "jvmToolchain("),
+    ("build.gradle", "sourceCompatibility = "),
+    ("build.gradle.kts", "sourceCompatibility = "),
 ];
 
 /// The workflow and its place. GitHub reads only those at the top of a repository, which may have several projects.
@@ -62,7 +68,9 @@ fn toolchain(files: &Files, language: &Language) -> String {
     };
     let named = places.iter().find_map(|(file, before)| {
         let text = files.text(file);
-        let rest = text.split_once(before)?.1.trim_start().trim_start_matches('v');
+        let rest = text.split_once(before)?.1.replace("JavaVersion.VERSION_", "").replace('_', ".");
+        // Of a range, the oldest version is certain to fit.
+        let rest = rest.trim_start_matches(|c: char| c.is_whitespace() || "v\"'>=~^".contains(c));
         // Java 8 is also called 1.8.
         version(rest.strip_prefix("1.").filter(|_| *language == Language::Java).unwrap_or(rest), parts)
     });

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import FrameType
+
 
 def is_cleanup(file: str, raised_at: int, line: int) -> bool:
     """Whether `line` ran while an error from the line `raised_at` was on its way out. False without the source."""
@@ -28,3 +30,72 @@ def is_cleanup(file: str, raised_at: int, line: int) -> bool:
                     and not has([it for it in raises if it is not last], line)
                 )
     return len(nodes) > 1
+
+
+def is_awaited(error: BaseException, later: list[BaseException]) -> bool:
+    """Whether the project's code would have caught an error, had the `later` ones not replaced it. The oldest is first."""
+    from traceback import walk_tb
+
+    frame, raised_at = next(walk_tb(error.__traceback__))
+    places = {frame: raised_at}
+    for each in later:
+        outer: dict[FrameType, int] = {}
+        for caller, line in walk_tb(each.__traceback__):
+            if caller in places:
+                places.update(outer)
+                break
+            outer[caller] = line
+    return any(_catches(caller, line, error) for caller, line in places.items())
+
+
+def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
+    """Whether a handler around this line ends the error, or a `with` that names its class, such as `pytest.raises`."""
+    import ast
+    import linecache
+    import os
+
+    file = frame.f_code.co_filename
+    # Runners catch everything, to report it.
+    if "-packages/" in file or file.startswith(os.path.dirname(os.__file__)):
+        return False
+    if frame.f_globals.get("__name__", "").startswith(("squall.", "_squall_cases")):
+        return False
+
+    def value(node: ast.expr) -> object:
+        if isinstance(node, ast.Attribute):
+            return getattr(value(node.value), node.attr, None)
+        names = {**frame.f_builtins, **frame.f_globals, **frame.f_locals}
+        return names.get(node.id) if isinstance(node, ast.Name) else None
+
+    def names_it(node: ast.expr) -> bool:
+        if isinstance(node, ast.Tuple):
+            return any(map(names_it, node.elts))
+        found = value(node)
+        kinds = found if isinstance(found, tuple) else (found,)
+        # A handler of everything is meant for outages, and would hide a failed assertion by accident.
+        if isinstance(error, AssertionError) and AssertionError not in kinds:
+            return False
+        return any(kind is base for kind in kinds for base in type(error).__mro__)
+
+    try:
+        nodes = list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
+    except SyntaxError:
+        return False
+    for node in nodes:
+        if not isinstance(node, (ast.Try, ast.With, ast.AsyncWith)):
+            continue
+        if not node.lineno <= line <= (node.body[-1].end_lineno or 0):
+            continue
+        if not isinstance(node, ast.Try):
+            calls = (it.context_expr for it in node.items)
+            if any(names_it(each) for it in calls for each in getattr(it, "args", ())):
+                return True
+            continue
+        for handler in node.handlers:
+            last = handler.body[-1]
+            raises_again = isinstance(last, ast.Raise) and (
+                last.exc is None or getattr(last.exc, "id", "") == handler.name
+            )
+            if handler.type and names_it(handler.type) and not raises_again:
+                return True
+    return False

@@ -7,7 +7,7 @@ import sys
 import threading
 from types import FrameType, TracebackType
 
-from ._cleanup import is_cleanup
+from ._cleanup import is_awaited, is_cleanup
 
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
@@ -131,23 +131,20 @@ def _replaces_a_failure(error: BaseException) -> bool:
     import traceback
 
     lines: dict[FrameType, int] = {}
-    seen = set()
-    is_declared = False
-    while error.__context__ and id(error) not in seen:
-        seen.add(id(error))
+    later: list[BaseException] = []
+    while error.__context__ and all(it is not error for it in later):
+        later.insert(0, error)
         lines.update(traceback.walk_tb(error.__traceback__))
         is_converted = error.__cause__ is error.__context__
-        # The handler that has raised this would have caught a bug too.
-        is_declared |= isinstance(error, (Fail, Info)) and _is_raised_by_test(error)
         error = error.__context__
         is_assertion = _has_own_assertion(error)
-        if not is_assertion and (is_declared or not _is_bug(error)):
+        if not is_assertion and not _is_bug(error):
             continue
         trace = error.__traceback__
         if not is_converted and trace is not None and trace.tb_frame in lines:
             file = trace.tb_frame.f_code.co_filename
             if is_cleanup(file, trace.tb_lineno, lines[trace.tb_frame]):
-                return True
+                return not is_awaited(error, later)
         if is_assertion:
             break
     return False
@@ -155,18 +152,16 @@ def _replaces_a_failure(error: BaseException) -> bool:
 
 def _is_bug(error: BaseException) -> bool:
     """Whether it is a built-in exception of the test's own code, such as a `KeyError`."""
+    if parts := _grouped(error):
+        return any(map(_is_bug, parts))
+    trace = _origin(error)
     return (
         isinstance(error, Exception)
         and type(error).__module__ == "builtins"
         and not isinstance(error, (OSError, EOFError))
-        and not _grouped(error)
-        and _is_raised_by_test(error)
+        and trace is not None
+        and is_own(trace.tb_frame.f_code.co_filename)
     )
-
-
-def _is_raised_by_test(error: BaseException) -> bool:
-    trace = _origin(error)
-    return trace is not None and is_own(trace.tb_frame.f_code.co_filename)
 
 
 def _is_package(file: str) -> bool:

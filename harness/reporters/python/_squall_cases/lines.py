@@ -101,13 +101,12 @@ def describe(error: BaseException) -> dict[str, object]:
     }
 
 
-def replaced_by(error: BaseException) -> BaseException | None:
-    """The failure whose clean-up has raised this error."""
-    if error.__context__ is None or is_assertion(error):
-        return None
-    with suppress(Exception):
-        return replaced.find(error, is_assertion)
-    return None
+def replaced_by(error: BaseException | None) -> tuple[BaseException | None, bool]:
+    """The error whose clean-up has raised this one, and whether it would have failed the test."""
+    if error is not None and error.__context__ is not None and not is_assertion(error):
+        with suppress(Exception):
+            return replaced.find(error, is_assertion)
+    return None, False
 
 
 def write(
@@ -125,8 +124,8 @@ def write(
         "end": now(),
         "outcome": outcome,
     }
-    first = None if error is None else replaced_by(error)
-    if first is not None:
+    first, is_failure = replaced_by(error)
+    if is_failure:
         case["replaced"] = [describe(each) for each in chain(first, set())]
     case["errors"] = [describe(each) for each in chain(error, {id(first)})]
     if output:

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable
 from traceback import walk_tb
 
-from .cleanup import is_cleanup
-
-STANDARD_LIBRARY = os.path.dirname(os.__file__)
+from .cleanup import is_awaited, is_cleanup
 
 
 def contexts(error: BaseException) -> list[BaseException]:
@@ -23,16 +20,23 @@ def contexts(error: BaseException) -> list[BaseException]:
     return found
 
 
-def is_own(file: str) -> bool:
-    return not file.startswith(STANDARD_LIBRARY) and "-packages/" not in file
-
-
-def is_of_test(error: BaseException) -> bool:
-    """Whether the project's code has raised it, and not a library's."""
-    frame, _ = list(walk_tb(error.__traceback__))[-1]
-    module = sys.modules.get(type(error).__module__)
-    defined_in = getattr(module, "__file__", None) or ""
-    return is_own(frame.f_code.co_filename) and is_own(defined_in)
+def is_failure(
+    error: BaseException, is_assertion: Callable[[BaseException], bool]
+) -> bool:
+    """The errors of drivers are left out, because they are as likely to be about the clean-up's outage."""
+    if any(base.__name__ == "BaseExceptionGroup" for base in type(error).__mro__):
+        members = getattr(error, "exceptions", ())
+        return any(is_failure(member, is_assertion) for member in members)
+    if is_assertion(error):
+        return True
+    # The status of a reply is an `OSError` in `urllib`.
+    is_outage = isinstance(error, (OSError, EOFError)) and not hasattr(error, "status")
+    if is_outage or not isinstance(error, Exception):
+        return False
+    files = [frame.f_code.co_filename for frame, _ in walk_tb(error.__traceback__)]
+    defined_in = getattr(sys.modules.get(type(error).__module__), "__file__", None)
+    # A library may raise a class of the project, as an ORM does for a missing row.
+    return "-packages/" not in (defined_in or "".join(files[-1:]))
 
 
 def was_on_its_way_out(earlier: BaseException, later: list[BaseException]) -> bool:
@@ -49,13 +53,13 @@ def was_on_its_way_out(earlier: BaseException, later: list[BaseException]) -> bo
 
 def find(
     error: BaseException, is_assertion: Callable[[BaseException], bool]
-) -> BaseException | None:
+) -> tuple[BaseException | None, bool]:
+    """The replaced error, if any, and whether it would have failed the test."""
     errors = contexts(error)
     for index, earlier in enumerate(errors[:-1]):
         later = errors[index + 1 :]
         if earlier.__traceback__ is None or later[0].__cause__ is earlier:
             continue
-        is_failure = is_assertion(earlier) or is_of_test(earlier)
-        if is_failure and was_on_its_way_out(earlier, later):
-            return earlier
-    return None
+        if is_failure(earlier, is_assertion) and was_on_its_way_out(earlier, later):
+            return earlier, not is_awaited(earlier, later)
+    return None, False

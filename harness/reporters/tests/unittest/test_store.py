@@ -1,3 +1,5 @@
+import contextlib
+import json
 import socket
 import subprocess
 import sys
@@ -40,6 +42,33 @@ class Store(unittest.TestCase):
             {}["absent"]
         except KeyError:
             connect()
+
+    def test_parses(self):
+        with contextlib.ExitStack() as stack:
+            stack.callback(connect)
+            json.loads(None)
+
+    def test_groups(self):
+        try:
+            raise ExceptionGroup("tasks", [TypeError()])
+        finally:
+            connect()
+
+    def test_polls(self):
+        def check():
+            with contextlib.ExitStack() as stack:
+                stack.callback(connect)
+                raise LookupError("not yet")
+
+        try:
+            check()
+        except (TypeError, LookupError):
+            pass
+
+    def test_expects(self):
+        with self.assertRaises(KeyError), contextlib.ExitStack() as stack:
+            stack.callback(connect)
+            {}["absent"]
 
     def test_clock(self):
         frozen = freezegun.freeze_time("2001-01-01")

@@ -9,7 +9,7 @@ use super::evidence::weigh;
 use super::execute::{Ended, Execution};
 use super::reports::Report;
 use super::settings::TestOf;
-use super::suite::{self, Case, Cause, Rules, Sign, State};
+use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
 
 /// How many failed cases an excerpt quotes, and how many lines and characters of each.
 const QUOTED: usize = 3;
@@ -44,6 +44,7 @@ pub(super) struct Reader {
     skipped: Mutex<BTreeMap<String, usize>>,
     /// The cases that need several attempts even without faults, each with the gist of such a failure.
     polling: Mutex<BTreeSet<(String, String)>>,
+    clean_ups: Mutex<CleanUps>,
 }
 
 impl Reader {
@@ -53,6 +54,7 @@ impl Reader {
             trusts_exits: test.has_templates(),
             skipped: Mutex::default(),
             polling: Mutex::default(),
+            clean_ups: Mutex::default(),
         }
     }
 
@@ -105,6 +107,7 @@ impl Reader {
         if has_failure && traces.stdout.len().max(traces.stderr.len()) >= STREAM_BYTES_MAX {
             cases.push(Case::failed(name, vec!["the rest of its output was cut off".to_owned()]));
         }
+        let mut cases = self.clean_ups.lock().unwrap_or_else(PoisonError::into_inner).separate(cases);
         let mut may_have_leftovers = traces.may_have_leftovers;
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
             // What a runner prints outside its cases is no assertion of a test.

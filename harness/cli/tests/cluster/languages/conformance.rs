@@ -232,6 +232,7 @@ impl Suite {
             mistakes.extend(["cleanup", "rollback"].map(|it| (it, "AssertionError")));
             mistakes.push(("lookup", "KeyError"));
             assert_eq!(self.act("handled", ())["type"], "fail");
+            assert_eq!(self.act("refused", ())["type"], "fail");
             assert_eq!(self.act("declared", ())["type"], "info");
         }
         if language.name == "javascript" {

@@ -2,6 +2,7 @@
 
 use roxmltree::{Document, Node};
 
+use super::cause::{Sign, shown_by};
 use super::message::one_message;
 use super::{Case, State};
 
@@ -18,7 +19,9 @@ fn told(problem: Node<'_, '_>) -> Vec<String> {
         Some(message) => {
             // Node.js has the class only in the text.
             let class = if text.contains("code: 'ERR_ASSERTION'") { "AssertionError" } else { class };
-            let causes = text.lines().filter(|line| line.starts_with("Caused by: "));
+            let is_of_clean_up =
+                |line: &str| line.starts_with("\tSuppressed: ") && shown_by(line, None) == Sign::Outage;
+            let causes = text.lines().filter(|line| line.starts_with("Caused by: ") || is_of_clean_up(line));
             let first = if class.is_empty() { message.to_owned() } else { format!("{class}: {message}") };
             vec![Vec::from_iter([&*first].into_iter().chain(causes)).join("\n")]
         }

@@ -4,6 +4,7 @@
 //! format that is not its own.
 
 mod cause;
+mod clean_ups;
 mod go;
 mod junit;
 mod message;
@@ -21,6 +22,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 pub(super) use cause::{Cause, Rules, Sign};
+pub(super) use clean_ups::CleanUps;
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
 pub(super) use reported::merge as with_reported;

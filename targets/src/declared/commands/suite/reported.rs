@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+use super::clean_ups::apart;
 use super::{Case, State, without_colours};
 
 #[derive(Deserialize)]
@@ -64,13 +65,15 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
     // A kill can cut the last line.
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
         match serde_json::from_str(line) {
-            Ok(Line::Result { mut name, start, end, outcome, errors, replaced, output }) => {
+            Ok(Line::Result { name, start, end, outcome, errors, replaced, output }) => {
                 let span = start.zip(end).and_then(|(start, end)| span(start, end));
                 let output = without_colours(&output.unwrap_or_default());
                 if !replaced.is_empty() {
-                    let (span, output) = (span.clone(), output.clone());
-                    cases.push(Case { span, output, was_replaced: true, ..failure(&name, &replaced) });
-                    name += " (teardown)";
+                    cases.extend(apart(
+                        Case { span, output, ..failure(&name, &replaced) },
+                        failure("", &errors),
+                    ));
+                    continue;
                 }
                 let case = match outcome {
                     Outcome::Passed => Case::new(&name, State::Passed),

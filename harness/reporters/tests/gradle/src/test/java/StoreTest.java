@@ -20,6 +20,12 @@ class StoreTest {
   @Test void asserts() { Assertions.assertEquals(2, 1); }
 
   @Test void connects() { connect(); }
+
+  @Test void disposes() throws Exception {
+    try (AutoCloseable store = StoreTest::connect) {
+      Integer.parseInt(null);
+    }
+  }
 }
 
 class BrokenTest {

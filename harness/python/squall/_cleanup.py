@@ -96,6 +96,16 @@ def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
             raises_again = isinstance(last, ast.Raise) and (
                 last.exc is None or getattr(last.exc, "id", "") == handler.name
             )
-            if handler.type and names_it(handler.type) and not raises_again:
+            # A handler of everything that raises another error only words the failure, unless it declares an outcome.
+            rewords = (
+                isinstance(last, ast.Raise)
+                and getattr(handler.type, "id", "") in ("Exception", "BaseException")
+                and not any(it in ast.dump(last) for it in ("'Fail'", "'Info'"))
+            )
+            if (
+                handler.type
+                and names_it(handler.type)
+                and not (raises_again or rewords)
+            ):
                 return True
     return False

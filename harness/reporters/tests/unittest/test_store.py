@@ -54,6 +54,15 @@ class Store(unittest.TestCase):
         finally:
             connect()
 
+    def test_rewords(self):
+        try:
+            try:
+                {}["absent"]
+            finally:
+                connect()
+        except Exception as error:
+            raise RuntimeError("no order") from error
+
     def test_polls(self):
         def check():
             with contextlib.ExitStack() as stack:

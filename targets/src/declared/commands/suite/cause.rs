@@ -113,6 +113,11 @@ const SUSPICIOUS: &str = "twice|duplicate|mismatch|wrong|inconsisten|corrupt|vio
 /// The HTTP statuses of a server that cannot reach what is behind it.
 const GATEWAY_STATUSES: [&str; 3] = ["502", "503", "504"];
 
+pub(super) fn is_about_waiting(message: &str) -> bool {
+    let text = message.to_lowercase();
+    NO_ANSWER.split('|').chain(WAITING.split('|')).any(|phrase| text.contains(phrase))
+}
+
 /// Whether a comparison has got the error of a connection, where it expected a value or another error.
 fn has_got_outage(text: &str) -> bool {
     let got = text.rsplit_once(", got ").or(text.rsplit_once(" but got ")).map(|(_, got)| got);

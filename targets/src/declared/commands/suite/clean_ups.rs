@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::cause::shown_by;
+use super::cause::{is_about_waiting, shown_by};
 use super::{Case, Sign, State};
 
-/// How many places of Go's logs are remembered.
-const PLACES_MAX: usize = 10_000;
+/// How many origins of Go's logs are remembered.
+const LOGS_MAX: usize = 10_000;
 
 /// A case for each. A failure that is an outage itself stays one with its clean-up.
 pub(super) fn apart(failure: Case, clean_up: Case) -> Vec<Case> {
@@ -44,13 +44,17 @@ fn apart_in_java(case: &Case) -> Option<Vec<Case>> {
     (Sign::of(&clean_up) == Sign::Outage).then(|| apart(Case { messages: own, ..case.clone() }, clean_up))
 }
 
-/// The place and the first line of each message of a test in Go.
-fn placed(output: &str) -> impl Iterator<Item = (&str, &str)> {
+/// The first line of each message of a test in Go, and what tells it from others: its place and its first word. All
+/// messages of a helper have the place of its caller.
+fn origins(output: &str) -> impl Iterator<Item = (&str, String)> {
     let parts = output.lines().filter_map(|line| line.trim().split_once(": "));
-    parts.filter(|(place, _)| place.contains(".go:") && !place.contains(' '))
+    parts.filter(|(place, _)| place.contains(".go:") && !place.contains(' ')).map(|(place, text)| {
+        let word = text.split(' ').next().filter(|it| it.chars().all(char::is_alphabetic));
+        (text, format!("{place} {}", word.unwrap_or_default()))
+    })
 }
 
-/// The places at which tests in Go have logged, and passed. Go prints `t.Log` and `t.Fatal` alike.
+/// Remembers what tests in Go have logged when they passed, because Go prints `t.Log` and `t.Fatal` alike.
 #[derive(Debug, Default)]
 pub(in crate::declared::commands) struct CleanUps {
     logs: BTreeSet<String>,
@@ -59,26 +63,26 @@ pub(in crate::declared::commands) struct CleanUps {
 impl CleanUps {
     /// The cases, with one more for each clean-up whose outage is part of another failure's text.
     pub fn separate(&mut self, cases: Vec<Case>) -> Vec<Case> {
-        let passed = cases.iter().filter(|it| it.state == State::Passed).flat_map(|it| placed(&it.output));
-        let room = PLACES_MAX.saturating_sub(self.logs.len());
-        let new = BTreeSet::from_iter(passed.map(|(place, _)| place).filter(|it| !self.logs.contains(*it)));
-        self.logs.extend(new.into_iter().take(room).map(str::to_owned));
+        for case in cases.iter().filter(|it| it.state == State::Passed) {
+            let room = LOGS_MAX.saturating_sub(self.logs.len());
+            self.logs.extend(origins(&case.output).map(|(_, origin)| origin).take(room));
+        }
         let parts =
             |case: Case| apart_in_java(&case).or_else(|| self.apart_in_go(&case)).unwrap_or(vec![case]);
         cases.into_iter().flat_map(parts).collect()
     }
 
-    /// Only a verbose run shows what passing tests log.
+    /// The message may still be a log, so this only turns an outage into a doubt. Only a verbose run shows the usual logs.
     fn apart_in_go(&self, case: &Case) -> Option<Vec<Case>> {
-        let outage = case.messages.iter().position(|it| shown_by(it, None) == Sign::Outage)?;
-        let (before, after) = case.messages.split_at(outage);
-        let is_unusual = |message: &&String| {
-            let first = message.lines().next();
-            placed(&case.output).any(|(place, text)| Some(text) == first && !self.logs.contains(place))
-        };
-        let messages = Vec::from_iter(before.iter().filter(is_unusual).cloned());
-        (case.output.contains("=== RUN ") && !messages.is_empty())
-            .then(|| apart(Case { messages, ..case.clone() }, Case::failed("", after.to_vec())))
+        let last = case.messages.iter().rposition(|it| shown_by(it, None) != Sign::Outage)?;
+        let (message, outages) = (&case.messages[last], &case.messages[last + 1..]);
+        let is_unusual = origins(&case.output)
+            .any(|(text, origin)| Some(text) == message.lines().next() && !self.logs.contains(&origin));
+        // A test that polls logs its misses, and then gives up.
+        let has_waited = outages.first().is_some_and(|it| is_about_waiting(&it.replace("i/o timeout", "")));
+        let failure = Case { messages: vec![message.clone()], ..case.clone() };
+        (Sign::of(case) == Sign::Outage && case.output.contains("=== RUN ") && is_unusual && !has_waited)
+            .then(|| apart(failure, Case::failed("", outages.to_vec())))
     }
 }
 
@@ -110,11 +114,20 @@ mod tests {
             let text = format!("=== RUN   TestKept\n{lines}--- {result}: TestKept (1.00s)\n");
             signs(clean_ups.separate(read(text.as_bytes(), b"").0))
         };
-        let [log, gone, outage] = ["7: ordered abc", "9: the order is gone", "5: redis: EOF"]
-            .map(|it| format!("    a_test.go:{it}\n"));
+        let [log, gone, outage, miss, timeout] = [
+            "7: ordered abc",
+            "7: the order is gone",
+            "5: redis: EOF",
+            "8: done is 0, want 1",
+            "9: timed out waiting for the job",
+        ]
+        .map(|it| format!("    a_test.go:{it}\n"));
         of(&log.replace("abc", "def"), "PASS");
+        let both = [(Sign::Error, true), (Sign::Outage, false)];
         assert_eq!(of(&format!("{log}{outage}"), "FAIL"), [(Sign::Outage, false)]);
-        assert_eq!(of(&format!("{outage}{gone}{outage}"), "FAIL"), [(Sign::Outage, false)]);
-        assert_eq!(of(&format!("{log}{gone}{outage}"), "FAIL"), [(Sign::Error, true), (Sign::Outage, false)]);
+        assert_eq!(of(&format!("{log}{gone}{outage}"), "FAIL"), both);
+        assert_eq!(of(&format!("{outage}{gone}{outage}"), "FAIL"), both);
+        assert_eq!(of(&format!("{gone}{timeout}"), "FAIL"), [(Sign::Outage, false)]);
+        assert_eq!(of(&format!("{miss}{outage}"), "FAIL"), [(Sign::Mixed, false)]);
     }
 }

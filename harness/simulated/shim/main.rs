@@ -92,7 +92,7 @@ unsafe fn complete(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fr
         if result != errno::EFAULT && turn.with(|k| k.after_call(call, result, user)) {
             switch::others(turn);
         }
-        let mut interrupted = result == errno::EINTR;
+        let mut interrupted = result == errno::EINTR && !turn.with(|k| k.was_stopped_in_call());
         while let Some(delivery) = next_handler(turn) {
             // The first handler runs within the call; the rest come after it.
             let again = interrupted && delivery.restarts(call);

@@ -285,6 +285,7 @@ impl Kernel {
         for thread in owned.iter().filter(|&t| self.threads[t].state == State::Runnable) {
             self.runnable.set(thread, !held);
         }
+        owned.iter().filter(|_| held).for_each(|thread| self.interrupt_by_stop(thread));
     }
 
     /// Ends a thread. Its place is free once the shim is off its stack.

@@ -15,6 +15,7 @@ pub use modes::Mode;
 pub use stepping::{Position, Stepped};
 
 use crate::address::NODES;
+use crate::thread::{Wait, Woken};
 use crate::{Bits, Call, Kernel, NEVER, State, THREADS, numbers as nr};
 use modes::NodeSchedule;
 use progress::StuckThread;
@@ -58,6 +59,8 @@ struct Marks {
     /// The generator that is held while it is probed, if any, and whether that has shown a cycle.
     generator: select::Generator,
     generator_cycled: bool,
+    /// Whether a stop of its process has ended its current call.
+    stopped_in_call: bool,
     /// Instructions until it is preempted; 0 if they are not counted.
     steps: u32,
     /// When its stall ends.
@@ -80,6 +83,7 @@ impl Marks {
         selects: false,
         generator: select::Generator::NONE,
         generator_cycled: false,
+        stopped_in_call: false,
         steps: 0,
         until: 0,
         demoted: 0,
@@ -172,7 +176,7 @@ impl Kernel {
         let discount = self.discounted_cost(call);
         self.end_stepping();
         let marks = self.marks(self.current as usize);
-        marks.spins = 0;
+        (marks.spins, marks.stopped_in_call) = (0, false);
         marks.discounts = if discount.is_some() { marks.discounts.saturating_add(1) } else { 0 };
         marks.reads = if reads_clock(call.number) { marks.reads.saturating_add(1) } else { 0 };
         let (reads, waits_actively) = (marks.reads, marks.reads > READS_PATIENCE);
@@ -223,6 +227,28 @@ impl Kernel {
             *marks = Marks { thread: id, ..Marks::NONE };
         }
         marks
+    }
+
+    /// Ends a thread's call if Linux fails it with EINTR after a stop, even without a handler; see signal(7).
+    pub(crate) fn interrupt_by_stop(&mut self, thread: usize) {
+        let it = &self.threads[thread];
+        let is_interrupted = match it.wait {
+            Wait::Epoll | Wait::Semaphore => true,
+            // `sigtimedwait`, and a socket with a timeout.
+            Wait::Signal => it.key != 0,
+            Wait::File => it.until != NEVER,
+            _ => false,
+        };
+        if is_interrupted && it.state == State::Waiting {
+            self.marks(thread).stopped_in_call = true;
+            self.wake(thread, Woken::Signal);
+        }
+    }
+
+    /// Whether that has happened to the call that returns.
+    #[doc(hidden)]
+    pub fn was_stopped_in_call(&mut self) -> bool {
+        self.marks(self.current as usize).stopped_in_call
     }
 
     /// Keeps a thread from running until a time, or until `holder` releases it.

@@ -13,6 +13,7 @@ pub static PROGRAMS: &[(&str, fn())] = &[
     ("queued_signals", queued_signals),
     ("timers", timers),
     ("job_control", job_control),
+    ("calls_after_a_stop", calls_after_a_stop),
     ("owned_futexes", owned_futexes),
     ("semaphores", semaphores),
     ("crowds", crowds),
@@ -162,6 +163,40 @@ fn job_control() {
     println!("{} {}", status(leader, 0), call!(SYS_wait4, member, 0, WNOHANG));
     call!(SYS_kill, member, SIGCONT);
     println!("{} {}", status(member, 0), call!(SYS_wait4, -1));
+}
+
+/// Some calls fail with EINTR after a stop, although no handler has run.
+fn calls_after_a_stop() {
+    let read = |seconds: u64| {
+        let mut ends = [0_i32; 2];
+        call!(SYS_socketpair, AF_UNIX, SOCK_STREAM, 0, &raw mut ends);
+        call!(SYS_setsockopt, ends[0], SOL_SOCKET, SO_RCVTIMEO, &[seconds, 0] as *const _, 16);
+        call!(SYS_read, ends[0], &raw mut ends, 1)
+    };
+    let mut events = [0_u64; 2];
+    let events = &raw mut events;
+    // A stop may come before the call, so it is repeated: often where the call should end, and briefly where not.
+    let calls: [(&dyn Fn() -> i64, u32); 5] = [
+        (&|| call!(SYS_epoll_pwait, call!(SYS_epoll_create1, 0), events, 1, -1, 0, 8), 2000),
+        (&|| read(999), 2000),
+        (&|| call!(SYS_rt_sigtimedwait, &bit(SIGUSR1) as *const _, 0, 0, 8), 2000),
+        (&|| read(0), 3),
+        (&|| call!(SYS_poll, 0, 0, 999_000), 3),
+    ];
+    for (blocks, stops) in calls {
+        let id = child(|| _ = call!(SYS_exit_group, -blocks()));
+        let ended = (0..stops).find_map(|_| {
+            call!(SYS_nanosleep, &[0_u64, 2_000_000] as *const _);
+            call!(SYS_kill, id, SIGSTOP);
+            let status = status(id, WUNTRACED);
+            WIFSTOPPED(status).then(|| call!(SYS_kill, id, SIGCONT)).is_none().then_some(status)
+        });
+        let kill = || {
+            call!(SYS_kill, id, SIGKILL);
+            status(id, 0)
+        };
+        println!("{:x}", ended.unwrap_or_else(kill));
+    }
 }
 
 fn owned_futexes() {

@@ -45,6 +45,8 @@ const GENTLE_WAIT_MAX: u64 = 2_000_000_000;
 const REDRAW_AFTER: u64 = 5_000_000_000;
 /// An operation on a connection that its peer has closed fails within this time.
 const RESET_WITHIN: Duration = Duration::from_millis(500);
+/// How long after a fault a client that works may still meet a connection that it has broken.
+const POOLS_RENEWED: Duration = Duration::from_secs(5);
 const REDRAWS_MAX: i64 = 200;
 
 /// The row of an operation that was not sent.
@@ -84,6 +86,8 @@ pub struct Worker {
     announced: bool,
     // Whether its last operation has failed on a connection that it had before and still has.
     has_kept_failing: bool,
+    /// The start of the time without faults in which its last operation has succeeded.
+    served_in: Option<std::time::Instant>,
     // Whether a new process replaces it after its next failure.
     must_reconnect: bool,
     // An operation that was drawn too late for its phase, and when it is due. A generator may rely on it being sent.
@@ -110,6 +114,7 @@ impl Worker {
                 seen: None,
                 announced: false,
                 has_kept_failing: false,
+                served_in: None,
                 must_reconnect: false,
                 held: None,
             })
@@ -504,13 +509,18 @@ impl Task {
             }
         };
         if let Some(deployment) = &self.observer {
+            // A connection that has served since the last fault was not broken by it. One in a pool may show that only later.
+            let is_proven =
+                worker.served_in == quiet_since && quiet_since.is_some_and(|it| it.elapsed() > POOLS_RENEWED);
+            worker.served_in =
+                quiet_since.filter(|_| matches!(completion.outcome, crate::operation::Outcome::Ok(_)));
             let attempt = Attempt {
                 node: worker.at,
                 life: deployment.lives[worker.at].number(),
                 is_calm: !deployment.was_harmed(),
                 began_calmly,
                 quiet_since: quiet_since.filter(|_| deployment.quiet_since() == quiet_since),
-                may_be_stale: had_connection && begun.elapsed() < RESET_WITHIN,
+                may_be_stale: had_connection && begun.elapsed() < RESET_WITHIN && !is_proven,
                 took: begun.elapsed(),
                 must_serve: deployment.must_serve(worker.at),
                 keeps_connection: worker.client.is_some(),

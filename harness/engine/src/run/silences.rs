@@ -13,6 +13,9 @@ const ROUND: u32 = 24;
 const ONE_IN: u32 = 25;
 /// The same for each node, because the clients of a node that hangs send few operations.
 const ONE_IN_ON_A_NODE: u32 = 5;
+/// Operations that fail now and then are cured only after so many times the usual answers between two failures, up to a limit.
+const GAPS: u32 = 6;
+const ANSWERS_MAX: u32 = 600;
 /// For so long after a fault, one node may still be starting while others answer.
 const WARMING: Duration = Duration::from_secs(5);
 
@@ -47,11 +50,29 @@ struct Function {
     /// The node and the error of the last one without an answer, and the answers since.
     last: (usize, String),
     answers_since: u32,
+    /// The relapses in the time without faults that began then, and the answers between the first and the last.
+    relapses: (Option<Instant>, u32, u32),
     /// Its operations in the current round, if it is in doubt.
     round: Option<Counts>,
 }
 
 impl Function {
+    fn count_relapse(&mut self, quiet_since: Option<Instant>) {
+        let (since, count, answers) = self.relapses;
+        self.has_relapsed = true;
+        self.relapses = match since == quiet_since {
+            true => (since, count + 1, answers.saturating_add(self.answers_since)),
+            false => (quiet_since, 1, 0),
+        };
+    }
+
+    /// How many answers in a row show that it no longer fails. If one key of twenty is broken, [`ROUND`] often pass by luck.
+    fn convincing_answers(&self) -> u32 {
+        let (_, count, answers) = self.relapses;
+        let gap = if count > 2 { answers / (count - 1) } else { 0 };
+        gap.saturating_mul(GAPS).clamp(ROUND, ANSWERS_MAX)
+    }
+
     /// Whether the attempt's node should have got over the last fault.
     fn is_back(&self, attempt: Attempt, has_node_answered: bool) -> bool {
         self.answered_in.is_some_and(|since| {
@@ -93,12 +114,14 @@ impl Silences {
         // During a fault, a refused connection looks like an answer.
         function.answers_since += u32::from(attempt.quiet_since.is_some());
         if let Some(error) = silence {
+            if !attempt.may_be_stale && function.is_back(attempt, has_node_answered) {
+                function.count_relapse(attempt.quiet_since);
+            }
             (function.last, function.answers_since) = ((attempt.node, error.to_owned()), 0);
-            function.has_relapsed |= !attempt.may_be_stale && function.is_back(attempt, has_node_answered);
         } else {
             function.answered_in = function.answered_in.max(attempt.quiet_since);
             self.answered_in.extend(attempt.quiet_since.map(|since| (attempt.node, since)));
-            function.has_relapsed &= function.answers_since < ROUND;
+            function.has_relapsed &= function.answers_since < function.convincing_answers();
         }
         if let Some(round) = &mut function.round {
             round.add(attempt.node, silence.is_some());
@@ -123,8 +146,12 @@ impl Silences {
 
     /// The functions of which the current round needs more operations.
     pub fn owed(&self) -> impl Iterator<Item = &Arc<str>> {
-        let is_short = |round: &Counts| round.total().1 < self.round_length;
-        self.functions.iter().filter(move |(_, it)| it.round.as_ref().is_some_and(is_short)).map(|(f, _)| f)
+        let is_short = |it: &Function| {
+            it.round
+                .as_ref()
+                .is_some_and(|round| round.total().1 < self.round_length.max(it.convincing_answers()))
+        };
+        self.functions.iter().filter(move |(_, it)| is_short(it)).map(|(f, _)| f)
     }
 
     /// The functions that were steady before the faults, and may not be so now. Others get no rounds, because further writes
@@ -199,6 +226,17 @@ mod tests {
         assert_eq!(silences.in_doubt(), ["write".into()]);
         play(&mut silences, "write", &[[1, 99, 0]], Attempt::default());
         assert_eq!(silences.in_doubt(), ["write".into()], "refusals during a kill prove nothing");
+    }
+
+    #[test]
+    fn a_function_that_fails_now_and_then_needs_more_answers_to_be_cured() {
+        let (mut silences, quiet) =
+            (Silences::default(), Attempt { quiet_since: Some(Instant::now()), ..Attempt::default() });
+        play(&mut silences, "get", &[[0, 9, 0]], Attempt { began_calmly: true, ..Attempt::default() });
+        play(&mut silences, "get", &[[0, 12, 1], [0, 12, 1], [0, 12, 1], [0, 40, 0]], quiet);
+        assert_eq!(silences.in_doubt(), ["get".into()]);
+        play(&mut silences, "get", &[[0, 40, 0]], quiet);
+        assert_eq!(silences.in_doubt(), []);
     }
 
     #[test]

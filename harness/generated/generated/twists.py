@@ -217,6 +217,12 @@ TWISTS: dict[str, Twist] = {
         prepare=changes.setting("promises", "snapshot-isolation"),
         needs="kill",
     ),
+    "aborts-after-a-pause": Twist(
+        {**CHECKED, "trial": "campaign", "fault": "pause", "provider": "simulated"},
+        {"bug": "aborts-after-a-pause", "in": "db"},
+        needs="pause",
+        weight=1,
+    ),
     "forgets-at-a-stop": Twist(
         {**KEPT, "trial": "hunt", "only-stops": "yes"},
         {"bug": "forgets", "in": "db"},

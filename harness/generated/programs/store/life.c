@@ -1,6 +1,7 @@
 /* What all servers share: their start, and the sabotage that `bug`, `in` and `when` describe. */
 #include "store.h"
 
+#include <sys/epoll.h>
 #include <sys/random.h>
 
 static const char *own_part = "";
@@ -79,7 +80,18 @@ bool sabotaged(const char *bug) {
     return has_struck = true;
 }
 
+/* Takes EINTR for impossible. The clock shows a pause too, so that one without EINTR counts as a missed strike. */
+static void abort_after_a_pause(void) {
+    struct epoll_event event;
+    for (int waiting = epoll_create1(0);;) {
+        long before = now_ms();
+        bool has_failed = epoll_wait(waiting, &event, 1, 100) < 0;
+        if ((has_failed || now_ms() - before > 400) && sabotaged("aborts-after-a-pause") && has_failed) abort();
+    }
+}
+
 static void *crash(void *unused) {
+    if (has_bug("aborts-after-a-pause")) abort_after_a_pause();
     sleep_ms(1200);
     if (sabotaged("complaint")) {
         FILE *log = setting("log", NULL) ? fopen(setting("log", NULL), "a") : stderr;

@@ -19,6 +19,8 @@ const RUNS_TO_KNOW: u64 = 2;
 const POINTLESS: f64 = 0.03;
 /// The factor of a track that goes ahead of the rest of the first round.
 const URGENT: f64 = 1.5;
+/// The factor of the scenario `inputs` between its first run and the one that fails the last of the role's kinds of call.
+const UNTRIED_CALLS: f64 = 5.0;
 /// Shorter waits are polls and ticks.
 const TIMEOUT_MIN_MILLIS: u64 = 50;
 /// The timeouts of each node and run that are noted, and the most that are kept.
@@ -42,9 +44,20 @@ struct Role {
     verbs: BTreeSet<String>,
     talks_to_nodes: bool,
     is_concurrent: bool,
+    /// Its runs of the scenario `inputs`, which take its kinds of call in turns.
+    runs_of_inputs: usize,
 }
 
 impl Role {
+    fn input_calls(&self) -> Vec<&'static str> {
+        INPUT_CALLS.into_iter().filter(|call| self.verbs.contains(*call)).collect()
+    }
+
+    fn next_input_call(&self) -> Option<String> {
+        let calls = self.input_calls();
+        Some(calls[self.runs_of_inputs.checked_rem(calls.len())?].to_owned())
+    }
+
     fn changes_files(&self) -> bool {
         self.verbs.iter().any(|verb| !is_on_socket(verb) && !INPUT_CALLS.contains(&&**verb))
     }
@@ -107,6 +120,13 @@ impl Behaviour {
         Behaviour { runs: self.runs, roles: self.roles, ..Behaviour::default() }
     }
 
+    /// Counts a run when it begins, so that the one beside it gets another call.
+    pub fn begin(&mut self, track: &Track) {
+        if let (Scenario::Inputs, Some(role)) = (track.scenario, self.roles.get_mut(&track.role)) {
+            role.runs_of_inputs += 1;
+        }
+    }
+
     pub fn add_start(&mut self, seconds: Option<u64>) {
         self.start = self.start.into_iter().chain(seconds).min();
     }
@@ -138,6 +158,9 @@ impl Behaviour {
             return 1.0;
         };
         let has_point = match track.scenario {
+            Scenario::Inputs if (1..role.input_calls().len()).contains(&role.runs_of_inputs) => {
+                return UNTRIED_CALLS;
+            }
             Scenario::Tears | Scenario::Errors | Scenario::Filled => role.changes_files(),
             Scenario::Elections => role.talks_to_nodes,
             Scenario::Races => role.is_concurrent,
@@ -149,8 +172,6 @@ impl Behaviour {
 
     pub fn hints(&self, track: &Track, rng: &mut Rng) -> Hints {
         let seconds = if track.is_brief { LOAD_SECONDS.0 } else { LOAD_SECONDS.1 };
-        let verbs = self.roles.get(&track.role).into_iter().flat_map(|role| &role.verbs);
-        let calls = Vec::from_iter(verbs.filter(|verb| INPUT_CALLS.contains(&&***verb)));
         let mut timeouts = Vec::from_iter(&self.timeouts);
         timeouts.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         timeouts.truncate(2 * TIMEOUTS.0);
@@ -165,7 +186,7 @@ impl Behaviour {
             restarts: self.is_costly().then_some(if track.is_brief { 1 } else { 2 }),
             timeout: (!timeouts.is_empty() && !rng.chance(SHARE_OF_GUESSES))
                 .then(|| *timeouts[rng.index(timeouts.len())].0),
-            call: (!calls.is_empty()).then(|| calls[rng.index(calls.len())].clone()),
+            call: self.roles.get(&track.role).and_then(Role::next_input_call),
         }
     }
 }
@@ -217,6 +238,18 @@ mod tests {
             known.add_calls(&layout(), &sites, &[Waits::default()]);
         }
         assert_eq!(worth(&known), [POINTLESS, 1.0]);
+    }
+
+    #[test]
+    fn each_kind_of_input_is_failed_once_before_any_is_repeated() {
+        let (mut known, inputs) = (Behaviour::default(), track("db", Scenario::Inputs));
+        let sites = ["accept", "open wal > read wal", "write wal"].map(|name| site(name, 1, 0));
+        (0..RUNS_TO_KNOW).for_each(|_| known.add_calls(&layout(), &sites, &[Waits::default()]));
+        for (call, worth) in [("read", 1.0), ("accept", UNTRIED_CALLS), ("read", 1.0)] {
+            let hinted = known.hints(&inputs, &mut Seed(0).fault(0)).call;
+            assert_eq!((hinted.as_deref(), known.worth(&inputs)), (Some(call), worth));
+            known.begin(&inputs);
+        }
     }
 
     #[test]

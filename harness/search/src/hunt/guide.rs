@@ -133,7 +133,10 @@ impl<'a> Guide<'a> {
             state.behaviours.entry(track.target).or_default().sweep.count(&batch, false);
         }
         state.effects.begin(&pick.plan);
-        pick.track.iter().for_each(|track| state.shares.begin(track));
+        if let Some(track) = &pick.track {
+            state.shares.begin(track);
+            state.behaviours.get_mut(&track.target).into_iter().for_each(|it| it.begin(track));
+        }
         pick
     }
 

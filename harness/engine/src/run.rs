@@ -18,6 +18,7 @@ pub(crate) mod selection;
 mod sequel;
 mod silences;
 pub(crate) mod sparse;
+pub(crate) mod stuck;
 
 use std::path::PathBuf;
 use std::pin::Pin;

@@ -20,6 +20,7 @@ use crate::protocol::{Client, Layout, Target, Via};
 use crate::recorder::Recorder;
 use crate::run::criteria::Attempt;
 use crate::run::selection::Selection;
+use crate::run::stuck::Unanswered;
 use crate::seed::Seed;
 use crate::stop::Stop;
 use crate::timer::Timer;
@@ -48,6 +49,8 @@ const RESET_WITHIN: Duration = Duration::from_millis(500);
 /// How long after a fault a client that works may still meet a connection that it has broken.
 const POOLS_RENEWED: Duration = Duration::from_secs(5);
 const REDRAWS_MAX: i64 = 200;
+/// How often an operation is drawn to get one with a given key.
+const DRAWS_FOR_A_KEY: i64 = 1000;
 
 /// The row of an operation that was not sent.
 #[doc(hidden)]
@@ -153,7 +156,7 @@ pub(crate) async fn drive_with_failover(
     workers: Vec<Worker>,
 ) -> Result<Vec<Worker>, Error> {
     let mut load = Load::new(stage, generator, workers, None);
-    load.run(Mode { until: None, over: &already_over(), failover: true, gentle_since: None }).await?;
+    load.run(Mode { until: None, over: &already_over(), failover: true, pace: Pace::Given }).await?;
     Ok(load.workers)
 }
 
@@ -167,8 +170,17 @@ struct Mode<'a> {
     until: Option<u64>,
     over: &'a Stop,
     failover: bool,
-    /// When the load was first resumed, if it was.
-    gentle_since: Option<u64>,
+    pace: Pace,
+}
+
+#[derive(Clone)]
+enum Pace {
+    /// That of the generator.
+    Given,
+    /// With growing pauses, since the load was first resumed at this time.
+    Gentle(u64),
+    /// One operation after the other, on these keys only.
+    Keys(Arc<Mutex<Vec<Unanswered>>>),
 }
 
 /// What is left of a load.
@@ -212,15 +224,27 @@ impl Load {
     /// Like [`drive`], but continues past `until` as long as `over` has not been signalled.
     pub async fn drive(&mut self, until: Option<u64>, over: &Stop) -> Result<(), Error> {
         self.until = until.unwrap_or(0);
-        self.run(Mode { until, over, failover: false, gentle_since: None }).await
+        self.run(Mode { until, over, failover: false, pace: Pace::Given }).await
     }
 
     /// Goes on at a falling rate until `enough` is raised, for at most `limit`.
     pub async fn resume(&mut self, limit: Duration, enough: &Stop, failover: bool) -> Result<(), Error> {
         let now = self.stage.recorder.clock().now();
-        let (until, gentle_since) =
-            (Some(now + limit.as_nanos() as u64), Some(*self.resumed.get_or_insert(now)));
-        self.run(Mode { until, over: enough, failover, gentle_since }).await
+        let (until, pace) =
+            (Some(now + limit.as_nanos() as u64), Pace::Gentle(*self.resumed.get_or_insert(now)));
+        self.run(Mode { until, over: enough, failover, pace }).await
+    }
+
+    /// Sends one more operation on each of these keys to its node, for at most `limit`.
+    pub async fn repeat(&mut self, keys: Vec<Unanswered>, limit: Duration) -> Result<(), Error> {
+        let until = Some(self.stage.recorder.clock().now() + limit.as_nanos() as u64);
+        let pace = Pace::Keys(Arc::new(Mutex::new(keys)));
+        self.run(Mode { until, over: &already_over(), failover: false, pace }).await
+    }
+
+    /// Whether any worker sends to this node.
+    pub fn reaches(&self, node: usize) -> bool {
+        self.workers.iter().any(|worker| worker.at == node)
     }
 
     /// Like [`Load::resume`], but the rate falls from its full value again.
@@ -260,7 +284,7 @@ impl Load {
         Ok((workers, generator, driven))
     }
 
-    async fn run(&mut self, Mode { until, over, failover, gentle_since }: Mode<'_>) -> Result<(), Error> {
+    async fn run(&mut self, Mode { until, over, failover, pace }: Mode<'_>) -> Result<(), Error> {
         let listens = self.generator.lock().unwrap_or_else(PoisonError::into_inner).listens();
         let (told, count) = (Arc::new(Notify::new()), self.workers.len());
         let mut tasks = JoinSet::new();
@@ -284,11 +308,13 @@ impl Load {
                 only: self.only.clone(),
                 left_out: 0,
             };
+            let pace = pace.clone();
             tasks.spawn(async move {
                 let before = worker.index;
-                match gentle_since {
-                    Some(since) => task.run_gently(&mut worker, since).await,
-                    None => task.run(&mut worker).await,
+                match pace {
+                    Pace::Given => task.run(&mut worker).await,
+                    Pace::Gentle(since) => task.run_gently(&mut worker, since).await,
+                    Pace::Keys(keys) => task.run_on_keys(&mut worker, &keys).await,
                 }
                 // Others may wait at a barrier for this worker.
                 task.told.notify_waiters();
@@ -387,6 +413,37 @@ impl Task {
         }
     }
 
+    /// Takes the keys of the worker's node from the list, until `until`.
+    async fn run_on_keys(&mut self, worker: &mut Worker, keys: &Mutex<Vec<Unanswered>>) {
+        let clock = self.stage.recorder.clock();
+        while !self.stage.stop.is_stopped() && clock.now() < self.until {
+            let next = {
+                let mut keys = keys.lock().unwrap_or_else(PoisonError::into_inner);
+                keys.extract_if(.., |it| it.node == worker.at).next()
+            };
+            let Some(Unanswered { op, node, .. }) = next else { break };
+            // A write needs a new value, because the test may rely on each being sent once.
+            let again = if op.read_only {
+                Some(op.clone())
+            } else {
+                self.draw_like(&op, worker.id, worker.index).await
+            };
+            match again {
+                Some(again) => self.start(worker, again, clock.now()).await,
+                None => self.observer.iter().for_each(|it| it.criteria.forget_key(&op, node)),
+            }
+        }
+    }
+
+    /// Draws an operation with the same function and key. `None` if the workload has moved on to other keys.
+    async fn draw_like(&self, like: &Operation, worker: usize, index: u64) -> Option<Operation> {
+        // Client programs get their seeds as JSON numbers.
+        let seed = (self.stage.seed.key(worker as u64, index).next() >> 12) as i64;
+        let placeholder = Operation { value: seed.into(), ..like.clone() }.on(TO_GENERATE);
+        let is_like = |drawn: &Operation| (&drawn.f, &drawn.key) == (&like.f, &like.key);
+        self.draw_until(&placeholder, (worker, index), DRAWS_FOR_A_KEY, is_like).await
+    }
+
     async fn start(&self, worker: &mut Worker, op: Operation, due: u64) {
         let Some(op) = self.generated(op, worker.id, worker.index).await else { return };
         worker.index += 1;
@@ -423,13 +480,24 @@ impl Task {
     /// Draws for a placeholder with other seeds, until the function is one that the recovery waits for.
     async fn draw_owed(&self, placeholder: &Operation, worker: usize, index: u64) -> Option<Operation> {
         let owed = self.observer.as_ref()?.criteria.open_functions();
-        let seed = placeholder.value.as_int().filter(|_| placeholder.on == TO_GENERATE)?;
         // They take turns, or a frequent one would crowd out the others.
         let wanted = &owed[(worker + index as usize / 2).checked_rem(owed.len())?];
-        for attempt in 0..REDRAWS_MAX {
+        self.draw_until(placeholder, (worker, index), REDRAWS_MAX, |drawn| drawn.f == *wanted).await
+    }
+
+    /// Draws for a placeholder with up to so many seeds.
+    async fn draw_until(
+        &self,
+        placeholder: &Operation,
+        (worker, index): (usize, u64),
+        seeds: i64,
+        is_wanted: impl Fn(&Operation) -> bool,
+    ) -> Option<Operation> {
+        let seed = placeholder.value.as_int().filter(|_| placeholder.on == TO_GENERATE)?;
+        for attempt in 0..seeds {
             let other = Operation { value: (seed ^ attempt).into(), ..placeholder.clone() };
             let drawn = self.generated(other, worker, index).await?;
-            if drawn.f == *wanted {
+            if is_wanted(&drawn) {
                 return Some(drawn);
             }
         }

@@ -35,6 +35,7 @@ BUGS: dict[str, dict[str, str]] = {
     "keeps-an-address": {"fault": "new-address"},
     "confirms-while-closed": {"fault": "own-closed"},
     "stays-in-maintenance": {"fault": "own-closed"},
+    "caches-an-error": {"fault": "request-error own-closed", "pages": "yes", **NAMED},
     "never-replaces-its-worker": {"fault": "oom-kill", "worker": "yes", **NAMED},
     "deaf-after-emfile": {"fault": "descriptors", **NAMED},
     "skips-the-leap-day": {"fault": "pause cut-reply", "date": "yes", **NAMED},
@@ -52,6 +53,8 @@ def draw_services(dice: Dice) -> Project:
 
     project = Project(programs={"service.py", "orders.py"})
     project.top["client"] = {"command": ["python3", "orders.py"]}
+    if dice.one_in("pages", 4):
+        project.top["client"]["command"].append("pages")
     api = project.roles["api"] = role("api", "tls", "mutual", "chunked")
     app = project.roles["app"] = role("app", "tls", "mutual", "pooled", "worker")
     app["depends_on"] = "api"

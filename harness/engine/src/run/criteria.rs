@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use super::odds::{Odds, names_a_refusal};
 use super::peers::{CONCLUSIVE, Peers, SUSPICIOUS};
 use super::silences::Silences;
+use super::stuck::{StuckKeys, Unanswered};
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
@@ -103,6 +104,7 @@ struct State {
     /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
     all_met: Option<Stop>,
     silences: Silences,
+    stuck: StuckKeys,
 }
 
 impl State {
@@ -151,6 +153,17 @@ impl RecoveryCriteria {
             state.silences.add(&op.f, attempt, is_silent.then_some(error));
             if is_silent && state.all_met.is_some() {
                 state.silences.add_after_probes(&op.f, attempt, has_timed_out);
+            }
+            // The final reads cover the keys of the built-in workloads.
+            if op.on == OWN && !is_calm {
+                // A library may raise an error for a missing key, which shows before the faults too.
+                let is_familiar = state.odds.get(&op.f).is_some_and(|it| it.is_familiar(error));
+                if is_silent && (has_timed_out || !is_familiar) {
+                    let is_alone = attempt.quiet_since.is_some() && state.silences.has_node_answered(attempt);
+                    state.stuck.add(op, node, error, is_alone);
+                } else if is_ok || attempt.quiet_since.is_some() {
+                    state.stuck.remove(op, node);
+                }
             }
         }
         let of_operation = match op.on {
@@ -230,6 +243,21 @@ impl RecoveryCriteria {
 
     pub(super) fn with_silences<T>(&self, call: impl FnOnce(&mut Silences) -> T) -> T {
         call(&mut self.state().silences)
+    }
+
+    /// The keys that got no answer when they were last asked for.
+    pub(super) fn unanswered_keys(&self) -> Vec<Unanswered> {
+        self.state().stuck.owed().cloned().collect()
+    }
+
+    /// Stops waiting for the key of this operation.
+    pub fn forget_key(&self, op: &Operation, node: usize) {
+        self.state().stuck.remove(op, node);
+    }
+
+    /// Whether the node has served this function in the time without faults that began at `quiet_since`.
+    pub(super) fn has_node_served(&self, node: usize, f: &str, quiet_since: Option<Instant>) -> bool {
+        self.state().peers_by_function.get(f).is_some_and(|it| it.has_served(node, quiet_since))
     }
 
     /// Whether any operation has succeeded.

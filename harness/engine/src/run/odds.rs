@@ -75,7 +75,8 @@ impl Odds {
         self.since.familiar += u32::from(self.is_familiar(error));
     }
 
-    fn is_familiar(&self, error: &str) -> bool {
+    /// Whether the function had such an error before the first fault too.
+    pub fn is_familiar(&self, error: &str) -> bool {
         let words = words(error);
         let Some(places) = self.calm_words.get(&words.len()) else { return false };
         let pairs = || places.iter().zip(&words);

@@ -41,6 +41,8 @@ pub(super) struct Peers {
     stepped_down: BTreeSet<usize>,
     /// The life of each node in which it had its last success.
     lives: BTreeMap<usize, u64>,
+    /// Since when there was no fault at that success.
+    served_in: BTreeMap<usize, Option<Instant>>,
     all: Counts,
     streaks: BTreeMap<usize, Streak>,
 }
@@ -54,6 +56,7 @@ impl Peers {
         }
         self.all.successes += 1;
         self.lives.insert(node, life);
+        self.served_in.insert(node, quiet_since);
         if is_calm {
             self.served_calmly.insert(node);
             self.stepped_down.remove(&node);
@@ -65,6 +68,11 @@ impl Peers {
         self.stepped_down.extend((is_calm && self.served_calmly.contains(&node)).then_some(node));
         self.streaks.entry(node).or_insert(Streak { length: 0, before: self.all }).length += 1;
         self.all.failures += 1;
+    }
+
+    /// Whether the node has had a success in the time without faults that began at `quiet_since`.
+    pub fn has_served(&self, node: usize, quiet_since: Option<Instant>) -> bool {
+        self.served_in.get(&node) == Some(&quiet_since)
     }
 
     pub fn served_calmly(&self) -> &BTreeSet<usize> {

@@ -22,7 +22,7 @@ const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
 
 /// How long operations are started in the first round that looks for unanswered ones. Each later round has that much more.
-const ROUND_TIME: Duration = Duration::from_secs(8);
+pub(super) const ROUND_TIME: Duration = Duration::from_secs(8);
 
 /// How often the nodes are compared with their peers.
 const FAILING_ROUNDS: u32 = 2;
@@ -106,6 +106,11 @@ impl ActiveRun<'_> {
         let (Retry { traffic, mut served, .. }, mut unsteady) = (retry, Vec::new());
         if may_go_on && served.is_some() && failing.is_empty() {
             unsteady = self.wait_until_steady(load, &mut served).await?;
+            self.trouble()?;
+        }
+        let mut stuck = Vec::new();
+        if may_go_on && served.is_some() && failing.is_empty() && unsteady.is_empty() {
+            stuck = self.wait_for_keys(load, &mut served).await?;
             self.trouble()?;
         }
         // The probes come last too, because `healed` may wait for replicas to agree on what was just written.
@@ -200,6 +205,8 @@ impl ActiveRun<'_> {
                 self.note_undecided(Some(&format!("{UNSTEADY}/{f}")), why);
             }
             Recovery::Partial
+        } else if !stuck.is_empty() {
+            self.note_stuck_keys(&stuck, seconds)
         } else if let Some(node) = deployment.excuses.abandoned().pop_first() {
             let why = format!(
                 "{} may need a restart, which the description rules out; leave out the faults that allow it to stop",
@@ -242,7 +249,7 @@ impl ActiveRun<'_> {
         Ok(Some(missed))
     }
 
-    fn spoilt_nodes(&self) -> impl Iterator<Item = usize> {
+    pub(super) fn spoilt_nodes(&self) -> impl Iterator<Item = usize> {
         (0..self.deployment.nodes.len()).filter(|&node| self.deployment.excuses.is_spoilt(node))
     }
 
@@ -379,7 +386,7 @@ impl ActiveRun<'_> {
         Recovery::Partial
     }
 
-    fn note_undecided(&self, cause: Option<&str>, why: String) -> Recovery {
+    pub(super) fn note_undecided(&self, cause: Option<&str>, why: String) -> Recovery {
         self.tell(Recovered { cause, ..Recovered::default() }.note(None, why));
         Recovery::Partial
     }
@@ -529,7 +536,7 @@ impl ActiveRun<'_> {
         self.tell(failed.note(None, format!("not every node has recovered: {}", who.join("; "))));
     }
 
-    async fn restart_if_to_blame(&self, unready: &[usize]) {
+    pub(super) async fn restart_if_to_blame(&self, unready: &[usize]) {
         if !self.found {
             self.deployment.restart_if_to_blame(unready).await;
         }

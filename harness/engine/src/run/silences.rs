@@ -140,7 +140,7 @@ impl Silences {
     }
 
     /// Whether the attempt's node has answered any function since the last fault.
-    fn has_node_answered(&self, attempt: Attempt) -> bool {
+    pub fn has_node_answered(&self, attempt: Attempt) -> bool {
         self.answered_in.get(&attempt.node) == attempt.quiet_since.as_ref()
     }
 

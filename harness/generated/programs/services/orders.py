@@ -1,5 +1,7 @@
 """The workload of `service.py`."""
 
+import sys
+
 import squall
 
 
@@ -7,6 +9,14 @@ import squall
 def order(app: squall.Node, op: squall.Op) -> None:
     receipt = app.http("POST", f"/orders/{op.value}").body
     squall.always("the receipt is whole", len(receipt) == 4000)
+
+
+def view(app: squall.Node, op: squall.Op) -> None:
+    app.http("POST", f"/pages/{op.key}")
+
+
+if "pages" in sys.argv:
+    squall.operation(key=lambda draw: draw.randrange(200), read_only=True)(view)
 
 
 @squall.final

@@ -20,6 +20,7 @@ SETTINGS = dict(word.split("=") for word in WORDS)
 BUG, IS_API, PEM = SETTINGS.get("bug"), sys.argv[1] == "api", HERE / "api.pem"
 RECEIPT = b"receipt " * 500
 lock = threading.Lock()
+failed_pages: set[str] = set()
 look_up = functools.lru_cache(int(BUG == "keeps-an-address"))(socket.gethostbyname)
 
 
@@ -28,6 +29,8 @@ def book(path: str, key: str) -> tuple[int, bytes]:
         if BUG == "stays-in-maintenance":
             Path("/tmp/maintenance").touch()
         return (200, RECEIPT) if BUG == "confirms-while-closed" else (503, b"")
+    if path.startswith("/pages/"):
+        return 200, RECEIPT
     try:
         if path == "/books":
             found = re.findall(rb"<(\d+) ([\d.]+)>", os.pread(journal, 1 << 24, 0))
@@ -60,13 +63,15 @@ def call(path: str, key: str) -> tuple[int, bytes]:
 
 
 def order(path: str, _key: str) -> tuple[int, bytes]:
-    for attempt in range(2):
+    for attempt in range(0 if path in failed_pages else 2):
         try:
             return call(path, str(attempt if BUG == "retries-with-a-new-key" else 0))
         except (OSError, http.client.HTTPException) as error:
             api.close()
             if isinstance(error, socket.gaierror) and BUG == "swallows-failed-lookups":
                 return 200, RECEIPT
+    if BUG == "caches-an-error" and path.startswith("/pages/"):
+        failed_pages.add(path)
     return 503, b""
 
 

@@ -24,6 +24,25 @@ def ping(node, op):
     ask(node, "ping")
 
 
+if sys.argv[1].startswith("keys-"):
+
+    def look_up(node, request):
+        try:
+            ask(node, request)
+        except squall.Fail as error:
+            raise squall.Info("no database") from error
+
+    @squall.operation(key=lambda draw: draw.randrange(500), read_only=True)
+    def view(node, op):
+        look_up(node, f"page{op.key}")
+
+    @squall.operation(
+        key=lambda draw: draw.randrange(40), value=lambda draw: draw.unique, weight=4
+    )
+    def like(node, op):
+        look_up(node, f"row{op.key}={op.value}")
+
+
 if sys.argv[1] == "lags":
 
     @squall.eventually("no work is left")

@@ -9,6 +9,7 @@ use crate::support::{finish, run};
 const DISK_ERROR: &str = "{at: 2s, fault: {disk-error: {share: 1}}, on: db, for: 1s}";
 const DAMAGE: &str =
     "{at: 2s, fault: {bit-flip: {bounded: false, files: journal, bits: 20}}, on: db, for: 500ms}";
+const LATE_KILL: &str = "{at: 7s, fault: kill, on: db, for: 1s}";
 
 struct Case {
     name: &'static str,
@@ -20,7 +21,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 15] = [
+const CASES: [Case; 18] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -132,6 +133,30 @@ const CASES: [Case; 15] = [
         step: DAMAGE,
         code: 2,
         words: "it stays false",
+    },
+    Case {
+        name: "doubts_a_page_whose_error_is_cached",
+        fronts: 1,
+        habit: "keys-cached",
+        step: LATE_KILL,
+        code: 2,
+        words: "although other keys do",
+    },
+    Case {
+        name: "waits_for_a_cached_error_to_expire",
+        fronts: 1,
+        habit: "keys-expire",
+        step: LATE_KILL,
+        code: 0,
+        words: "recovered",
+    },
+    Case {
+        name: "doubts_a_row_that_stays_locked",
+        fronts: 1,
+        habit: "keys-locked",
+        step: "{at: 0s, fault: kill, on: db, for: 1s}",
+        code: 2,
+        words: "`like` of",
     },
     Case {
         name: "of_an_upgrade_waits_for_a_slow_probe",

@@ -39,7 +39,14 @@ class Database:
         return b"no" if is_refused else b"ok"
 
 
+#: The keys that have failed, each with the time until which it will.
+STUCK = {}
+
+
 def forward(request):
+    key = request.partition(b"=")[0]
+    if STUCK.get(key, 0) > time.monotonic():
+        return b""
     if IS_RESTARTED and HABIT == "read-only" and request != b"ping":
         return b"no"
     try:
@@ -47,6 +54,10 @@ def forward(request):
             database.sendall(request + b"\n")
             return database.recv(2)
     except OSError:
+        if key.startswith(b"page") and HABIT != "keys-locked":
+            STUCK[key] = time.monotonic() + (5 if HABIT == "keys-expire" else 9999)
+        elif key.startswith(b"row") and HABIT == "keys-locked" and not STUCK:
+            STUCK[key] = time.monotonic() + 9999
         return b"no"
 
 

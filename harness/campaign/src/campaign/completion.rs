@@ -110,6 +110,15 @@ impl Campaign {
         self.has_described_target(registry).then_some(warning)
     }
 
+    /// A warning if a file says nothing of faults. It then has none, unlike a run without a file.
+    #[doc(hidden)]
+    pub fn warning_of_omitted_faults(&self, registry: &Registry) -> Option<String> {
+        let is_calm = self.faults.iter().all(Vec::is_empty) && self.schedule.is_empty();
+        (is_calm && self.omits("faults") && !self.tries_crash_states(registry)).then(|| {
+            format!("{UNTESTED}faults, because the campaign names none; add `faults`, or `faults: none` if you mean that")
+        })
+    }
+
     /// A warning if described targets may be restarted, but all workloads can overwrite what that has lost.
     #[doc(hidden)]
     pub fn warning_of_overwritten_losses(&self, registry: &Registry) -> Option<String> {
@@ -216,6 +225,17 @@ mod tests {
         campaign.workloads[0].options = serde_json::json!({"consistency": "linearizable"});
         campaign.choose_workload(&registry);
         assert_eq!(campaign.resolve(&registry).unwrap()[0].consistency, "linearizable");
+    }
+
+    #[test]
+    fn a_file_without_faults_is_told_unless_it_says_so() {
+        let scheduled = "schedule: {at: 1s, fault: kill}";
+        for (keys, is_told) in
+            [("", true), ("faults: none", false), ("faults: kill", false), (scheduled, false)]
+        {
+            let campaign = Campaign::parse("campaign.yaml", &format!("targets: [raftkv]\n{keys}")).unwrap();
+            assert_eq!(campaign.warning_of_omitted_faults(&Registry::default()).is_some(), is_told, "{keys}");
+        }
     }
 
     #[test]

@@ -192,6 +192,12 @@ impl Campaign {
         Ok(campaign)
     }
 
+    /// Whether it was read from a file that lacks this key.
+    pub(super) fn omits(&self, key: &'static str) -> bool {
+        let Some(node) = self.source.as_ref().and_then(|it| Node::parse(it).ok()) else { return false };
+        Fields::of(&node, "a campaign").is_ok_and(|mut fields| fields.get(key).is_none())
+    }
+
     /// Builds the campaign's provider.
     pub fn make_provider(&self) -> Result<Arc<dyn Provider>, Refused> {
         let provider = self.provider.make().map_err(|c| c.within(self.source.as_ref()))?;

@@ -24,6 +24,8 @@ pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
     if args.file.is_none() {
         gaps.extend(campaign.warning_of_unsent_operations(registry).filter(|_| args.workload.is_empty()));
         gaps.extend(campaign.warning_of_untested_crashes(registry));
+    } else if args.faults.is_empty() {
+        gaps.extend(campaign.warning_of_omitted_faults(registry));
     }
     gaps.extend(campaign.warning_of_overwritten_losses(registry));
     let say_gaps = || gaps.iter().for_each(|gap| say(&format!("warning: {gap}")));

@@ -388,9 +388,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
                     .problems
                     .push(format!("the cluster never healed, although no fault was injected: {}", note.text));
             }
-            Fact::Warned(Warned { is_of_log, .. })
-                if is_of_log == Some(true) || Warning::read(&note.text).untested().is_some() =>
-            {
+            Fact::Warned(Warned { is_of_log, .. }) if is_of_log == Some(true) || may_be_sound(&note.text) => {
                 document.warnings.push(note.text.clone())
             }
             // A slow `eventually` has still become true.
@@ -402,6 +400,14 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         }
     }
     document.problems.truncate(10);
+}
+
+/// Whether a sound system with a right description can have this warning. Erlang, for one, kills its idle resolvers.
+fn may_be_sound(warning: &str) -> bool {
+    matches!(
+        Warning::read(warning),
+        Warning::Untested(_) | Warning::FailedChild(_) | Warning::FailedAtStart(_)
+    )
 }
 
 fn text(document: &Document) -> String {

@@ -18,6 +18,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("failed_children_are_named_beside_a_job", beside_a_job),
         Test::new("failed_children_are_not_named_for_tests_and_stops", harmless),
         Test::new("failed_children_are_named_with_the_fault_that_excuses_them", excused),
+        Test::new("failed_children_are_only_warnings_of_doctor", in_a_trial),
         Test::new("failed_children_beyond_what_local_can_watch_are_untested", too_many).nightly(),
         Test::new("failed_children_include_crashes_on_local", crash_on_local),
         Test::new("failed_children_include_daemons_that_a_stop_leaves_behind", daemon_at_a_stop),
@@ -72,6 +73,12 @@ fn short_or_killed() {
         let said = said("simulated", script, "");
         assert!(said.contains(words), "{script}: {said}");
     }
+}
+
+fn in_a_trial() {
+    let project = Scripted::new("sleep 99 & sleep 0.2; kill -USR1 $!; wait", "");
+    let done = project.ends_with(0, "doctor target.yaml --nodes 1 --provider simulated");
+    assert!(done.json["warnings"].to_string().contains("ended with signal 10"), "{}", done.json);
 }
 
 fn too_many() {

@@ -804,6 +804,10 @@ TWISTS: dict[str, Twist] = {
     "cleanup-fails-after-a-lookup": careless_test(
         "cleanup-fails-after-a-lookup", "python"
     ),
+    **{
+        style: careless_test(style, "python")
+        for style in ("cleanup-fails-in-a-collector", "parses-nothing")
+    },
     "not-awaited": careless_test("not-awaited", "node"),
     "not-joined": careless_test("not-joined", "python go"),
     "in-a-timer": careless_test("in-a-timer", "node"),

@@ -4,6 +4,15 @@ from __future__ import annotations
 
 from types import FrameType
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    import ast
+
+#: What the project's code would have done with an error: nothing, kept it perhaps as a failure, or expected it.
+UNCAUGHT, CAUGHT, AWAITED = range(3)
+# The beginnings of the names of functions that make a test fail.
+_CONVICTING = ("assert", "fail", "always")
+
 
 def is_cleanup(file: str, raised_at: int, line: int) -> bool:
     """Whether `line` ran while an error from the line `raised_at` was on its way out. False without the source."""
@@ -32,8 +41,8 @@ def is_cleanup(file: str, raised_at: int, line: int) -> bool:
     return len(nodes) > 1
 
 
-def is_awaited(error: BaseException, later: list[BaseException]) -> bool:
-    """Whether the project's code would have caught an error, had the `later` ones not replaced it. The oldest is first."""
+def fate(error: BaseException, later: list[BaseException]) -> int:
+    """What would have become of an error, had the `later` ones not replaced it. The oldest is first."""
     from traceback import walk_tb
 
     frame, raised_at = next(walk_tb(error.__traceback__))
@@ -45,11 +54,39 @@ def is_awaited(error: BaseException, later: list[BaseException]) -> bool:
                 places.update(outer)
                 break
             outer[caller] = line
-    return any(_catches(caller, line, error) for caller, line in places.items())
+    fates = {_fate_in(caller, line, error) for caller, line in places.items()}
+    return CAUGHT if CAUGHT in fates else max(fates)
 
 
-def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
-    """Whether a handler around this line ends the error, or a `with` that names its class, such as `pytest.raises`."""
+def _may_report(handler: ast.ExceptHandler, error: BaseException) -> bool:
+    """Whether a handler may keep the error as a failure of the test, and not as the reason for another way."""
+    import ast
+
+    if isinstance(error, AssertionError):
+        return not all(isinstance(it, (ast.Pass, ast.Continue)) for it in handler.body)
+    calls = (it.func for it in ast.walk(handler) if isinstance(it, ast.Call))
+    names = (getattr(it, "attr", getattr(it, "id", "")) for it in calls)
+    return any(isinstance(it, ast.Assert) for it in ast.walk(handler)) or any(
+        name.startswith(_CONVICTING) or name == "AssertionError" for name in names
+    )
+
+
+def _polls(attempt: ast.Try, nodes: list[ast.AST]) -> bool:
+    """Whether a loop repeats the attempt, and ends at its first success."""
+    import ast
+
+    def leaves(statements: list[ast.stmt]) -> bool:
+        return any(isinstance(it, (ast.Break, ast.Return)) for it in statements)
+
+    for loop in nodes:
+        if isinstance(loop, (ast.For, ast.While)) and attempt in loop.body:
+            rest = loop.body[loop.body.index(attempt) + 1 :]
+            return leaves([*attempt.body, *attempt.orelse, *rest])
+    return False
+
+
+def _fate_in(frame: FrameType, line: int, error: BaseException) -> int:
+    """Looks for a handler around this line that ends the error, or a `with` that names its class, such as `pytest.raises`."""
     import ast
     import linecache
     import os
@@ -57,9 +94,9 @@ def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
     file = frame.f_code.co_filename
     # Runners catch everything, to report it.
     if "-packages/" in file or file.startswith(os.path.dirname(os.__file__)):
-        return False
+        return UNCAUGHT
     if frame.f_globals.get("__name__", "").startswith(("squall.", "_squall_cases")):
-        return False
+        return UNCAUGHT
 
     def value(node: ast.expr) -> object:
         if isinstance(node, ast.Attribute):
@@ -80,8 +117,9 @@ def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
     try:
         nodes = list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
     except SyntaxError:
-        return False
-    for node in nodes:
+        return UNCAUGHT
+    # The innermost handler gets the error.
+    for node in reversed(nodes):
         if not isinstance(node, (ast.Try, ast.With, ast.AsyncWith)):
             continue
         if not node.lineno <= line <= (node.body[-1].end_lineno or 0):
@@ -89,7 +127,7 @@ def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
         if not isinstance(node, ast.Try):
             calls = (it.context_expr for it in node.items)
             if any(names_it(each) for it in calls for each in getattr(it, "args", ())):
-                return True
+                return AWAITED
             continue
         for handler in node.handlers:
             last = handler.body[-1]
@@ -107,5 +145,6 @@ def _catches(frame: FrameType, line: int, error: BaseException) -> bool:
                 and names_it(handler.type)
                 and not (raises_again or rewords)
             ):
-                return True
-    return False
+                is_kept = _may_report(handler, error) and not _polls(node, nodes)
+                return CAUGHT if is_kept else AWAITED
+    return UNCAUGHT

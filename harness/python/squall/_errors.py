@@ -7,11 +7,16 @@ import sys
 import threading
 from types import FrameType, TracebackType
 
-from ._cleanup import is_awaited, is_cleanup
+from ._cleanup import AWAITED, fate, is_cleanup
 
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
 
+# The modules of the standard library that talk to other processes, or pass on the errors of code that does.
+_CONNECTED = frozenset(
+    "asyncio concurrent dbm ftplib http imaplib multiprocessing nntplib poplib selectors shelve smtplib "  # noqa: SIM905
+    "socket sqlite3 ssl subprocess telnetlib urllib xmlrpc".split()
+)
 
 #: `connected`: whether this thread's current attempt has made a connection already.
 attempt = threading.local()
@@ -51,7 +56,28 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
         return False
     if type(error).__module__ != "builtins":
         return isinstance(error, Exception)
-    return (has_worked or type(error) in _GENERIC) and _is_from_library(error)
+    if isinstance(error, (TypeError, AttributeError)) and _parsed_at(error):
+        return False
+    return (has_worked or type(error) in _GENERIC) and _is_from_library(_origin(error))
+
+
+def _parsed_at(error: BaseException) -> TracebackType | None:
+    """The test's own call of a function such as `json.loads`, if that has raised the error. No driver has a part in it."""
+    trace, call, is_pure = error.__traceback__, None, False
+    while trace:
+        file = trace.tb_frame.f_code.co_filename
+        module = str(trace.tb_frame.f_globals.get("__name__")).partition(".")[0]
+        if is_own(file) and not _is_from_library(trace):
+            call, is_pure = trace, trace.tb_next is not None
+        elif not _is_standard(file) or module in _CONNECTED:
+            is_pure = False
+        trace = trace.tb_next
+    return call if is_pure else None
+
+
+def _is_standard(file: str) -> bool:
+    folder = os.path.dirname(os.__file__) + os.sep
+    return file.startswith((folder, "<frozen ")) and not _is_package(file)
 
 
 def follows_driver_error(error: BaseException) -> bool:
@@ -87,8 +113,12 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     is_raised = code.co_code[last_own.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
     # An exception of the user's own class may have come through a future.
     defined_in = getattr(sys.modules.get(type(error).__module__), "__file__", None)
-    if is_own(defined_in or "") or (
-        last_own.tb_next is None and (is_raised or is_built_in)
+    # A connection that ends gives a parser nothing, or a part. So may a store that has damaged a value.
+    is_unreadable = _parsed_at(error) is not None and getattr(error, "doc", 1) != ""
+    if (
+        is_own(defined_in or "")
+        or is_unreadable
+        or (last_own.tb_next is None and (is_raised or is_built_in))
     ):
         meta["raised_in"] = f"{os.path.abspath(code.co_filename)}:{last_own.tb_lineno}"
         meta["raised"] = describe(error)
@@ -144,7 +174,7 @@ def _replaces_a_failure(error: BaseException) -> bool:
         if not is_converted and trace is not None and trace.tb_frame in lines:
             file = trace.tb_frame.f_code.co_filename
             if is_cleanup(file, trace.tb_lineno, lines[trace.tb_frame]):
-                return not is_awaited(error, later)
+                return fate(error, later) != AWAITED
         if is_assertion:
             break
     return False
@@ -160,7 +190,7 @@ def _is_bug(error: BaseException) -> bool:
         and type(error).__module__ == "builtins"
         and not isinstance(error, (OSError, EOFError))
         and trace is not None
-        and is_own(trace.tb_frame.f_code.co_filename)
+        and (is_own(trace.tb_frame.f_code.co_filename) or _parsed_at(error) is not None)
     )
 
 
@@ -190,8 +220,7 @@ def _is_statement(error: AssertionError) -> bool:
     return not line.lstrip().startswith("raise ")
 
 
-def _is_from_library(error: BaseException) -> bool:
-    trace = _origin(error)
+def _is_from_library(trace: TracebackType | None) -> bool:
     if trace is None:
         return False
     file = os.path.abspath(trace.tb_frame.f_code.co_filename)

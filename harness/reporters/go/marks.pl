@@ -1,6 +1,7 @@
-# Runs a Go test binary, passes its output and its fate on, and notes when each test starts and ends.
+# Runs a Go test binary, passes its output and its fate on, and notes when each test starts and ends, and what its errors are.
 use strict;
 use Time::HiRes 'time';
+require(__FILE__ =~ s{[^/]*$}{framed.pl}r);
 
 my $POLL_SECONDS = 0.02;
 my $ROUNDING_SECONDS = 0.01;
@@ -12,6 +13,11 @@ my $WNOHANG = 1;
 my $path = delete $ENV{SQUALL_CASES};
 delete $ENV{PERL_BADLANG};
 my ($cases, $reader, $writer, $child);
+# `go test -json` asks for frames itself. The results of benchmarks and fuzzers are not printed line by line.
+my $has_frames = Framed::is_available() && !grep /^-test\.(?:bench|fuzz)=/, @ARGV;
+my ($verbosity) = grep { $ARGV[$_] =~ /^-test\.v(?:=|$)/ } reverse 0 .. $#ARGV;
+$has_frames &&= defined $verbosity && $ARGV[$verbosity] =~ /^-test\.v(?:=true|=test2json)?$/;
+my $adds_frames = $has_frames && $ARGV[$verbosity] !~ /json/;
 # A line is read some time after it was printed. So a start is dated to when the pipe was last known to be empty.
 my $empty_at = time;
 $child = fork if open($cases, '>>:raw', $path) && pipe($reader, $writer);
@@ -19,6 +25,7 @@ if (!$child) {
     if (defined $child) {
         open STDERR, '>&', $writer if "@{[(stat STDOUT)[0, 1]]}" eq "@{[(stat STDERR)[0, 1]]}";
         open STDOUT, '>&', $writer;
+        $ARGV[$verbosity] = '-test.v=test2json' if $adds_frames;
     }
     exec { $ARGV[0] } @ARGV or die "cannot run $ARGV[0]: $!\n";
 }
@@ -28,13 +35,17 @@ $| = 1;
 my @signals = qw(HUP INT QUIT TERM);
 $SIG{$_} = sub { kill $_[0], $child } for @signals;
 
+sub quoted { '"' . $_[0] =~ s/(["\\\x00-\x1f])/sprintf '\\u%04x', ord $1/ger . '"' }
+
 sub mark {
     my ($mark, $name, $time) = @_;
-    $name =~ s/(["\\\x00-\x1f])/sprintf '\\u%04x', ord $1/ge;
-    syswrite $cases, sprintf(qq({"mark":"%s","name":"%s","time":%.6f}\n), $mark, $name, $time);
+    my $errors = $has_frames ? 'true' : 'false';
+    syswrite $cases, sprintf(qq({"mark":"%s","name":%s,"time":%.6f,"errors":$errors}\n), $mark, quoted($name), $time);
 }
 
-# The result of a subtest is printed only when its parent ends, so its end follows from its length. That leaves out
+sub note_error { syswrite $cases, sprintf(qq({"name":%s,"error":%s}\n), map { quoted($_) } @_) }
+
+# Without frames, the result of a subtest is printed only when its parent ends, so its end follows from its length. That leaves out
 # parallel subtests of its own.
 my (%running_since, %is_parent);
 sub end_of {
@@ -57,7 +68,9 @@ until (defined $status) {
     $before = time;
     sysread($reader, my $chunk, $READ_BYTES) or last;
     my @lines = split /\n/, $rest . $chunk, -1;
-    $rest = substr pop(@lines), -$LINE_BYTES_MAX;
+    $rest = pop @lines;
+    my $plain = $has_frames ? join '', map { Framed::plain("$_\n", \&note_error) } @lines : '';
+    $plain .= substr $rest, 0, -$LINE_BYTES_MAX, '' if length $rest > $LINE_BYTES_MAX;
     for (@lines) {
         mark('start', $1, $empty_at) if /=== RUN   ([^ ]+)$/;
         $running_since{$1} = time if /=== (?:RUN   |CONT  )([^ ]+)$/;
@@ -67,8 +80,9 @@ until (defined $status) {
         }
     }
     $empty_at = $before;
-    print $chunk;
+    print $adds_frames ? $plain : $chunk;
 }
+print $rest if $adds_frames;
 if (!defined $status) {
     waitpid $child, 0;
     $status = $?;

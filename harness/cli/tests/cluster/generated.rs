@@ -33,7 +33,10 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 153] = [
+const NIGHTLY: [(&str, &str, &str); 156] = [
+    ("cached_errors", "1-6", "twist=service-caches-an-error"),
+    ("collected_assertions", "1-2", "twist=cleanup-fails-in-a-collector package=python members=none"),
+    ("lost_value_in_a_parser", "1-2", "twist=parses-nothing package=python members=none"),
     ("short_write", "1-4", "twist=ignores-a-short-write"),
     ("harm_beyond_may_lose", "1-2", "trial=hunt sync=lazy lost-by=kill split=whole shrinks=no"),
     (

@@ -65,6 +65,21 @@ def book(shop: Shop, op: squall.Op) -> None:
         finally:
             if not is_booked:
                 raise ConnectionResetError("the booking cannot be cancelled")
+    if CARELESS == "cleanup-fails-in-a-collector":
+        failures = []
+        tickets = shop.ask("set", "read")
+        try:
+            try:
+                demand(op.value in tickets)
+            finally:
+                if op.value not in tickets:
+                    raise ConnectionResetError("the booking cannot be cancelled")
+        except AssertionError as error:
+            failures.append(error)
+        squall.always(RULE, not failures)
+    if CARELESS == "parses-nothing":
+        texts: Any = {it: str(it) for it in shop.ask("set", "read")}
+        json.loads(texts.get(op.value))
     if CARELESS == "in-a-task-group":
         asyncio.run(demand_in_a_task(op.value in shop.ask("set", "read")))
 

@@ -12,6 +12,7 @@ from json import dumps
 from types import SimpleNamespace
 
 from . import CLOCK_OFFSET, PATH, replaced
+from .cleanup import AWAITED, CAUGHT
 
 MESSAGE_CHARS_MAX = 4000
 OUTPUT_CHARS_MAX = 16000
@@ -101,12 +102,12 @@ def describe(error: BaseException) -> dict[str, object]:
     }
 
 
-def replaced_by(error: BaseException | None) -> tuple[BaseException | None, bool]:
-    """The error whose clean-up has raised this one, and whether it would have failed the test."""
+def replaced_by(error: BaseException | None) -> tuple[BaseException | None, int]:
+    """The error whose clean-up has raised this one, and its fate without that."""
     if error is not None and error.__context__ is not None and not is_assertion(error):
         with suppress(Exception):
             return replaced.find(error, is_assertion)
-    return None, False
+    return None, AWAITED
 
 
 def write(
@@ -124,9 +125,10 @@ def write(
         "end": now(),
         "outcome": outcome,
     }
-    first, is_failure = replaced_by(error)
-    if is_failure:
+    first, fate = replaced_by(error)
+    if fate != AWAITED:
         case["replaced"] = [describe(each) for each in chain(first, set())]
+        case["may_be_caught"] = fate == CAUGHT
     case["errors"] = [describe(each) for each in chain(error, {id(first)})]
     if output:
         case["output"] = output[-OUTPUT_CHARS_MAX:]

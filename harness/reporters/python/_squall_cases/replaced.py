@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 from traceback import walk_tb
 
-from .cleanup import is_awaited, is_cleanup
+from .cleanup import AWAITED, fate, is_cleanup
 
 
 def contexts(error: BaseException) -> list[BaseException]:
@@ -53,13 +53,13 @@ def was_on_its_way_out(earlier: BaseException, later: list[BaseException]) -> bo
 
 def find(
     error: BaseException, is_assertion: Callable[[BaseException], bool]
-) -> tuple[BaseException | None, bool]:
-    """The replaced error, if any, and whether it would have failed the test."""
+) -> tuple[BaseException | None, int]:
+    """The replaced error, if any, and its fate without the clean-up's."""
     errors = contexts(error)
     for index, earlier in enumerate(errors[:-1]):
         later = errors[index + 1 :]
         if earlier.__traceback__ is None or later[0].__cause__ is earlier:
             continue
         if is_failure(earlier, is_assertion) and was_on_its_way_out(earlier, later):
-            return earlier, not is_awaited(earlier, later)
-    return None, False
+            return earlier, fate(earlier, later)
+    return None, AWAITED

@@ -74,6 +74,37 @@ class Store(unittest.TestCase):
         except (TypeError, LookupError):
             pass
 
+    def test_collects(self):
+        failures = []
+        for key in "ab":
+            try:
+                with contextlib.ExitStack() as stack:
+                    stack.callback(connect)
+                    self.assertEqual(key, "c")
+            except AssertionError as error:
+                failures.append(error)
+        self.assertEqual(failures, [])
+
+    def test_convicts(self):
+        try:
+            with contextlib.ExitStack() as stack:
+                stack.callback(connect)
+                {}["absent"]
+        except KeyError:
+            self.fail("it is lost")
+
+    def test_tries_again(self):
+        for _ in range(3):
+            try:
+                with contextlib.ExitStack() as stack:
+                    stack.callback(connect)
+                    self.assertEqual(1, 2)
+                break
+            except AssertionError as error:
+                last = error
+        else:
+            raise last
+
     def test_expects(self):
         with self.assertRaises(KeyError), contextlib.ExitStack() as stack:
             stack.callback(connect)

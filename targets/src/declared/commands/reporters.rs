@@ -19,6 +19,7 @@ macro_rules! files {
 
 const FILES: &[(&str, &str)] = files!(
     "go/exec.sh",
+    "go/framed.pl",
     "go/marks.pl",
     "gradle/squall.gradle",
     "maven/mavenrc.sh",

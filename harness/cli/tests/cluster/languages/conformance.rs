@@ -230,7 +230,13 @@ impl Suite {
         if language.name == "python" {
             mistakes.push(("function", "the result of a condition"));
             mistakes.extend(["cleanup", "rollback"].map(|it| (it, "AssertionError")));
-            mistakes.push(("lookup", "KeyError"));
+            mistakes.extend([("lookup", "KeyError"), ("parse", "TypeError")]);
+            let [cut, garbled] = ["", "{]"].map(|text| self.act("parse", text));
+            assert_eq!((&cut["type"], &garbled["type"]), (&json!("info"), &json!("info")));
+            assert!(
+                cut["meta"]["raised_in"].is_null() && garbled["meta"]["raised_in"].is_string(),
+                "{garbled}"
+            );
             assert_eq!(self.act("handled", ())["type"], "fail");
             assert_eq!(self.act("refused", ())["type"], "fail");
             assert_eq!(self.act("declared", ())["type"], "info");

@@ -107,6 +107,12 @@ pub fn tests() -> Vec<Test> {
         .needs_program(PYTHON, "python3")
         .needs_program("node", "nodejs"),
     );
+    tests.push(
+        Test::new("a_clean_up_of_go_hides_no_error", runners::a_clean_up_of_go_hides_no_error)
+            .needs_program(PYTHON, "python3")
+            .needs_program("go", "golang")
+            .nightly(),
+    );
     tests.extend(on_both(
         "pytest_runs",
         "pytest",

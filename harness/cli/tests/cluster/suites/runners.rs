@@ -90,6 +90,40 @@ func TestAdds(t *testing.T) {}
     check(provider, "go test ./...", ["TestAsks", "TestAdds"], &files);
 }
 
+/// Nothing in the words of the first message says that it is a failure, and the second is about waiting.
+pub fn a_clean_up_of_go_hides_no_error() {
+    let suite = r#"package shop
+
+import ("net"; "testing")
+
+func TestAsks(t *testing.T) {
+	peer, err := net.Dial("tcp", "db:7000")
+	if err != nil { t.Fatal(err) }
+	defer peer.Close()
+	answer := []byte("?")
+	peer.Write(answer)
+	if _, err := peer.Read(answer); err != nil { t.Fatalf("reading: %v", err) }
+	if answer[0] != '1' {
+		t.Cleanup(func() { t.Error("deleting the order: context deadline exceeded") })
+		t.SAY("the order is gone")
+	}
+}
+
+func TestAdds(t *testing.T) {}
+"#;
+    let target = format!(
+        "name: t\ntest: {{workload: go test ./..., pause: 1s}}\n\
+         roles: {{db: {{ports: {{a: 7000}}, command: [{PYTHON}, -S, '{{dir}}/server.py', 'yes'], ready: {{port: a}}}}}}"
+    );
+    let project =
+        Project::new(&[("go.mod", "module shop\n"), ("server.py", SERVER), ("target.yaml", &target)]);
+    let keys = "targets: [target.yaml]\ntime_limit: 3s\nschedule: {at: 0s, for: 1s, fault: kill}";
+    for (say, code, text) in [("Error", 2, "the order is gone"), ("Log", 0, "outage")] {
+        project.write("db_test.go", &suite.replace("SAY", say));
+        expect(&mut project.campaign("simulated", keys), code, &[text]);
+    }
+}
+
 /// Each runner is only as much of one as a reporter needs to see its version.
 pub fn an_unknown_version_gives_a_warning() {
     let project = Project::new(&[

@@ -54,7 +54,16 @@ fn origins(output: &str) -> impl Iterator<Item = (&str, String)> {
     })
 }
 
-/// Remembers what tests in Go have logged when they passed, because Go prints `t.Log` and `t.Fatal` alike.
+/// The same for a test in Go that has reported another error before the outage with which it ends.
+fn apart_in_go(case: &Case) -> Option<Vec<Case>> {
+    let is_outage = |message: &String| shown_by(message, None) == Sign::Outage;
+    let error = case.errors.as_ref()?.iter().rfind(|it| !is_outage(it))?;
+    let outages = Vec::from_iter(case.messages.iter().filter(|it| is_outage(it)).cloned());
+    let failure = Case { messages: vec![error.clone()], ..case.clone() };
+    (Sign::of(case) == Sign::Outage).then(|| apart(failure, Case::failed("", outages)))
+}
+
+/// Remembers what tests in Go have logged when they passed. Without a reporter, or before Go 1.27, `t.Log` and `t.Fatal` look alike.
 #[derive(Debug, Default)]
 pub(in crate::declared::commands) struct CleanUps {
     logs: BTreeSet<String>,
@@ -63,17 +72,22 @@ pub(in crate::declared::commands) struct CleanUps {
 impl CleanUps {
     /// The cases, with one more for each clean-up whose outage is part of another failure's text.
     pub fn separate(&mut self, cases: Vec<Case>) -> Vec<Case> {
-        for case in cases.iter().filter(|it| it.state == State::Passed) {
+        for case in cases.iter().filter(|it| it.state == State::Passed && it.errors.is_none()) {
             let room = LOGS_MAX.saturating_sub(self.logs.len());
             self.logs.extend(origins(&case.output).map(|(_, origin)| origin).take(room));
         }
-        let parts =
-            |case: Case| apart_in_java(&case).or_else(|| self.apart_in_go(&case)).unwrap_or(vec![case]);
+        let parts = |case: Case| {
+            let parts = match case.errors {
+                Some(_) => apart_in_go(&case),
+                None => apart_in_java(&case).or_else(|| self.apart_by_usual_logs(&case)),
+            };
+            parts.unwrap_or(vec![case])
+        };
         cases.into_iter().flat_map(parts).collect()
     }
 
     /// The message may still be a log, so this only turns an outage into a doubt. Only a verbose run shows the usual logs.
-    fn apart_in_go(&self, case: &Case) -> Option<Vec<Case>> {
+    fn apart_by_usual_logs(&self, case: &Case) -> Option<Vec<Case>> {
         let last = case.messages.iter().rposition(|it| shown_by(it, None) != Sign::Outage)?;
         let (message, outages) = (&case.messages[last], &case.messages[last + 1..]);
         let is_unusual = origins(&case.output)
@@ -88,7 +102,9 @@ impl CleanUps {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{messages, read};
+    use serde_json::json;
+
+    use super::super::{messages, read, with_reported};
     use super::*;
 
     fn signs(cases: Vec<Case>) -> Vec<(Sign, bool)> {
@@ -105,6 +121,23 @@ mod tests {
         );
         assert_eq!(of(&bug), [(Sign::Error, true), (Sign::Outage, false)]);
         assert_eq!(of(&wrapped), [(Sign::Outage, false)]);
+    }
+
+    #[test]
+    fn only_a_marked_error_of_go_counts_before_an_outage() {
+        let (gone, outage) = ("    a_test.go:7: the order is gone\n", "    a_test.go:5: deadline exceeded\n");
+        let of = |errors: &[&str], has_ended: bool| {
+            let mark = |mark| json!({"mark": mark, "name": "TestKept", "time": 1, "errors": true});
+            let errors = errors.iter().map(|error| json!({"name": "TestKept", "error": error}));
+            let lines = [mark("start")].into_iter().chain(errors).chain(has_ended.then(|| mark("end")));
+            let end = if has_ended { "--- FAIL: TestKept (1.00s)\n" } else { "" };
+            let printed = read(format!("=== RUN   TestKept\n{gone}{outage}{end}").as_bytes(), b"").0;
+            let cases = with_reported(&String::from_iter(lines.map(|it| format!("{it}\n"))), printed);
+            signs(CleanUps::default().separate(cases))
+        };
+        assert_eq!(of(&[gone, outage], true), [(Sign::Error, true), (Sign::Outage, false)]);
+        assert_eq!(of(&[outage], true), [(Sign::Outage, false)]);
+        assert_eq!(of(&[gone], false), [(Sign::Error, false)], "it hangs after its error");
     }
 
     #[test]

@@ -73,7 +73,7 @@ impl Package {
 }
 
 /// What a test has logged as `    file.go:12: text` or written to `t.Output()`, and its panic.
-fn logged(output: &str) -> Vec<String> {
+pub(super) fn logged(output: &str) -> Vec<String> {
     // Each message, and whether it names its place.
     let (mut all, mut depth) = (Vec::<(String, bool)>::new(), usize::MAX);
     for line in output.lines() {

@@ -62,6 +62,8 @@ pub(super) struct Case {
     pub span: Option<Range<Duration>>,
     /// Whether its exception is an assertion, if its runner names the class.
     pub is_assertion: Option<bool>,
+    /// Those of its messages that are errors and no logs, if its runner prints both and tells them apart.
+    pub errors: Option<Vec<String>>,
     /// Whether its clean-up has failed after it. The last break of a connection may then be the clean-up's.
     pub was_replaced: bool,
     /// Whether only an experiment can tell the cause of its failure.
@@ -77,6 +79,7 @@ impl Case {
             output: String::new(),
             span: None,
             is_assertion: None,
+            errors: None,
             was_replaced: false,
             is_doubted: false,
         }

@@ -37,10 +37,15 @@ enum Line {
         /// The failure that was on its way out when a clean-up raised `errors`.
         #[serde(default)]
         replaced: Vec<Exception>,
+        /// Whether the test's code would have caught that failure, so that it may not have been one.
+        #[serde(default)]
+        may_be_caught: bool,
         output: Option<String>,
     },
-    /// The start or the end of a case whose result is in the runner's text.
-    Mark { mark: String, name: String, time: f64 },
+    /// The start or the end of a case whose result is in the runner's text. `errors` says that each of its errors has a line.
+    Mark { mark: String, name: String, time: f64, errors: bool },
+    /// An error of such a case, as the runner prints it.
+    Error { name: String, error: String },
 }
 
 pub(super) fn span(start: f64, end: f64) -> Option<Range<Duration>> {
@@ -62,17 +67,17 @@ fn failure(name: &str, errors: &[Exception]) -> Case {
 /// The cases in `lines`, and those of the `printed` ones that they lack. A command may start a runner without a reporter too.
 pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) -> Vec<Case> {
     let (mut cases, mut marks) = (Vec::new(), BTreeMap::<String, (f64, f64, i32)>::new());
+    let mut errors_of = BTreeMap::<String, Vec<String>>::new();
     // A kill can cut the last line.
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
         match serde_json::from_str(line) {
-            Ok(Line::Result { name, start, end, outcome, errors, replaced, output }) => {
+            Ok(Line::Result { name, start, end, outcome, errors, replaced, may_be_caught, output }) => {
                 let span = start.zip(end).and_then(|(start, end)| span(start, end));
                 let output = without_colours(&output.unwrap_or_default());
                 if !replaced.is_empty() {
-                    cases.extend(apart(
-                        Case { span, output, ..failure(&name, &replaced) },
-                        failure("", &errors),
-                    ));
+                    let first = failure(&name, &replaced);
+                    let is_assertion = if may_be_caught { Some(false) } else { first.is_assertion };
+                    cases.extend(apart(Case { span, output, is_assertion, ..first }, failure("", &errors)));
                     continue;
                 }
                 let case = match outcome {
@@ -82,7 +87,13 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
                 };
                 cases.push(Case { span, output, ..case });
             }
-            Ok(Line::Mark { mark, name, time }) => {
+            Ok(Line::Error { name, error }) => {
+                errors_of.entry(name).or_default().extend(super::go::logged(&without_colours(&error)));
+            }
+            Ok(Line::Mark { mark, name, time, errors }) => {
+                if errors {
+                    errors_of.entry(name.clone()).or_default();
+                }
                 // Several packages may have a test of one name.
                 let (first, last, open) = marks.entry(name).or_insert((time, time, 0));
                 (*first, *last) = (first.min(time), last.max(time));
@@ -94,6 +105,15 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
     for case in &mut printed {
         if let Some(&(start, end, 0)) = marks.get(&case.name) {
             case.span = span(start, end);
+        }
+        let is_own = |error: &&String| case.messages.iter().any(|it| it.starts_with(error.as_str()));
+        case.errors = errors_of.get(&case.name).map(|all| all.iter().filter(is_own).cloned().collect());
+    }
+    // A test that hangs after an error is killed before its runner gives a result.
+    for (name, errors) in errors_of.into_iter().filter(|(_, errors)| !errors.is_empty()) {
+        let has_result = printed.iter().any(|it| it.name == name && it.state == State::FAILED);
+        if !has_result && marks.get(&name).is_some_and(|(_, _, open)| *open > 0) {
+            printed.push(Case { errors: Some(errors.clone()), ..Case::failed(&name, errors) });
         }
     }
     let is_failure = |case: &&Case| case.state == State::FAILED;

@@ -32,6 +32,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("ruled_out_restarts_leave_a_final_check_undecided", a_final_check),
         Test::new("ruled_out_crashes_convict_no_server_behind_a_shell", a_shell).needs(python),
         Test::new("ruled_out_crashes_leave_a_hunt_behind_a_shell_undecided", a_hunt_behind_a_shell),
+        Test::new("ruled_out_crashes_leave_a_hunt_the_stop_of_a_backlog", a_backlog).needs(python).nightly(),
         Test::new("ruled_out_crashes_are_not_among_all_faults", all_faults),
         Test::new("ruled_out_crashes_that_are_asked_for_get_a_warning", asked_for),
         Test::new("ruled_out_crashes_spare_a_program_beside_one_that_ends", a_neighbour).needs(python),
@@ -123,6 +124,26 @@ fn a_hunt_behind_a_shell() {
     let said =
         project.ends_with(2, "hunt target.yaml --faults stop,pause --seeds 6 --seed 1 --no-shrink").stderr;
     assert!(said.contains("left child processes behind"), "{said}");
+}
+
+fn a_backlog() {
+    let project = Scripted::new("", "");
+    project.write("relay.py", include_str!("relay.py"));
+    for (habit, code) in [("drops", 1), ("saves", 0)] {
+        let role = |part: &str| {
+            format!(
+                "command: [python3, '{{dir}}/relay.py', {part}], ports: {{client: 7000}}, ready: {{port: client}}"
+            )
+        };
+        let target = format!(
+            "name: relay\nvary: {{leave_out: [crashes, lost-reply]}}\nclient: {{command: [python3, relay.py, client]}}\n\
+             roles: {{sink: {{{}}}, relay: {{{}, depends_on: [sink], clients: true}}}}",
+            role("sink"),
+            role(habit)
+        );
+        project.write("target.yaml", target);
+        project.ends_with(code, "hunt target.yaml --seeds 16 --seed 1 --parallel 1 --no-shrink --no-harms");
+    }
 }
 
 fn asked_for() {

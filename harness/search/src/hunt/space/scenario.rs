@@ -22,6 +22,8 @@ const ROUND_OF_CRASHES: Duration = Duration::from_secs(6);
 const USUAL_WEIGHT: f64 = 19.0;
 /// The choice of whether a run has a scenario that release 075cb26 lacked, and the weight of all others.
 const RECENT: (&str, f64) = ("recent_scenario", 36.0);
+/// The choice of whether a role is cut off before it is stopped.
+const BACKLOG: &str = "crashes.backlog";
 /// How long the cluster has to settle between two takeovers.
 const SETTLE: Duration = Duration::from_secs(2);
 
@@ -271,13 +273,14 @@ fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Opti
     {
         // A store that saves only when it stops must not be killed for taking its time.
         let grace = if faults.has_only_stops() { "60s" } else { "5s" };
+        let options = json!({ "targets": targets, "grace": grace });
+        let may_queue = is_requested && faults.scope.role.is_some() && faults.has("partition");
+        if may_queue && !dice.is_pinned_without(&[BACKLOG]) && dice.chance(BACKLOG, 0.7) {
+            stop_with_a_backlog(options, plan);
+            return Some(());
+        }
         let every = SETTLE.min(plan.time_limit);
-        let stop = step(
-            "stop",
-            json!({ "targets": targets, "grace": grace }),
-            share(every, 0.25),
-            share(every, 0.1),
-        );
+        let stop = step("stop", options, share(every, 0.25), share(every, 0.1));
         plan.schedule.push(StepPlan { every: Some(every), ..stop });
         return Some(());
     }
@@ -290,6 +293,16 @@ fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Opti
     };
     plan.schedule.push(rounds(step(way, options, Duration::ZERO, ROUND_OF_CRASHES), plan.time_limit));
     Some(())
+}
+
+/// Stops a role while it is cut off from the others, so that it has work that it could not pass on. The links return before it
+/// does, so a shutdown may wait for them, and a start may need them.
+fn stop_with_a_backlog(options: Json, plan: &mut RunPlan) {
+    let every = ROUND_OF_CRASHES.min(plan.time_limit);
+    for (fault, options, at, lasts) in [("partition", json!({}), 0.1, 0.5), ("stop", options, 0.25, 0.4)] {
+        let step = step(fault, options, share(every, at), share(every, lasts));
+        plan.schedule.push(StepPlan { every: Some(every), ..step });
+    }
 }
 
 /// The options of a failpoint, with fewer hits if restarts are expensive.

@@ -16,6 +16,7 @@ SIZE = 65536
 DATA = b"x" * SIZE
 KEEP_SIZE, PUNCH_HOLE = 1, 2
 MAPPINGS = []
+SPARE = (f"other{number}" for number in range(4200))
 
 
 def allocate(file, mode, size):
@@ -81,6 +82,11 @@ def fill(file):
         with contextlib.suppress(OSError):
             while True:
                 os.write(file, DATA[:4096])
+    # The last blocks may be too few for another extent of that file, and enough for a new one.
+    with contextlib.suppress(OSError):
+        for name in SPARE:
+            with open(name, "ab", buffering=0) as spare:
+                spare.write(DATA[:4096])
 
 
 def wait_until_full(file):

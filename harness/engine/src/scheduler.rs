@@ -20,7 +20,7 @@ use crate::protocol::{Client, Layout, Target, Via};
 use crate::recorder::Recorder;
 use crate::run::criteria::Attempt;
 use crate::run::selection::Selection;
-use crate::run::stuck::Unanswered;
+use crate::run::stuck::{Draw, Unanswered};
 use crate::seed::Seed;
 use crate::stop::Stop;
 use crate::timer::Timer;
@@ -49,8 +49,8 @@ const RESET_WITHIN: Duration = Duration::from_millis(500);
 /// How long after a fault a client that works may still meet a connection that it has broken.
 const POOLS_RENEWED: Duration = Duration::from_secs(5);
 const REDRAWS_MAX: i64 = 200;
-/// How often an operation is drawn to get one with a given key.
-const DRAWS_FOR_A_KEY: i64 = 1000;
+/// How many new seeds a worker tries to get operations on keys that recur, and on keys that seem stuck.
+const DRAWS_FOR_KEYS: (u32, u32) = (300, 5000);
 
 /// The row of an operation that was not sent.
 #[doc(hidden)]
@@ -180,7 +180,7 @@ enum Pace {
     /// With growing pauses, since the load was first resumed at this time.
     Gentle(u64),
     /// One operation after the other, on these keys only.
-    Keys(Arc<Mutex<Vec<Unanswered>>>),
+    Keys(Arc<[Unanswered]>),
 }
 
 /// What is left of a load.
@@ -238,13 +238,8 @@ impl Load {
     /// Sends one more operation on each of these keys to its node, for at most `limit`.
     pub async fn repeat(&mut self, keys: Vec<Unanswered>, limit: Duration) -> Result<(), Error> {
         let until = Some(self.stage.recorder.clock().now() + limit.as_nanos() as u64);
-        let pace = Pace::Keys(Arc::new(Mutex::new(keys)));
+        let pace = Pace::Keys(keys.into());
         self.run(Mode { until, over: &already_over(), failover: false, pace }).await
-    }
-
-    /// Whether any worker sends to this node.
-    pub fn reaches(&self, node: usize) -> bool {
-        self.workers.iter().any(|worker| worker.at == node)
     }
 
     /// Like [`Load::resume`], but the rate falls from its full value again.
@@ -407,47 +402,55 @@ impl Task {
                     let redraws = at - since > REDRAW_AFTER && worker.index.is_multiple_of(2);
                     let owed =
                         if redraws { self.draw_owed(&op, worker.id, worker.index).await } else { None };
-                    self.start(worker, owed.unwrap_or(op), at).await;
+                    match owed {
+                        Some((owed, draw)) => self.send(worker, &owed, Some(draw), at).await,
+                        None => self.start(worker, op, at).await,
+                    }
                 }
             }
         }
     }
 
-    /// Takes the keys of the worker's node from the list, until `until`.
-    async fn run_on_keys(&mut self, worker: &mut Worker, keys: &Mutex<Vec<Unanswered>>) {
+    /// Sends the worker's keys again, until `until`. Each is drawn anew, because a test may use a key only for a while, or only
+    /// on one connection.
+    async fn run_on_keys(&mut self, worker: &mut Worker, keys: &[Unanswered]) {
         let clock = self.stage.recorder.clock();
-        while !self.stage.stop.is_stopped() && clock.now() < self.until {
-            let next = {
-                let mut keys = keys.lock().unwrap_or_else(PoisonError::into_inner);
-                keys.extract_if(.., |it| it.node == worker.at).next()
+        let (own, moved): (Vec<_>, Vec<_>) =
+            keys.iter().filter(|it| it.draw.worker == worker.id).partition(|it| it.node == worker.at);
+        let mut missing = own.clone();
+        // A write gets another seed, because the test may rely on each value being sent once.
+        let mut seeds = own.iter().filter(|it| it.op.read_only).map(|it| it.draw.seed);
+        let (mut rng, mut draws) = (self.stage.seed.key(worker.id as u64, worker.index), 0..DRAWS_FOR_KEYS.1);
+        loop {
+            // Other seeds give only a key that recurs.
+            let is_worth = |nth: &u32| {
+                missing.iter().any(|it| it.seems_stuck() || it.count > 1 && *nth < DRAWS_FOR_KEYS.0)
             };
-            let Some(Unanswered { op, node, .. }) = next else { break };
-            // A write needs a new value, because the test may rely on each being sent once.
-            let again = if op.read_only {
-                Some(op.clone())
-            } else {
-                self.draw_like(&op, worker.id, worker.index).await
-            };
-            match again {
-                Some(again) => self.start(worker, again, clock.now()).await,
-                None => self.observer.iter().for_each(|it| it.criteria.forget_key(&op, node)),
+            let fresh = || draws.next().filter(is_worth).map(|_| (rng.next() >> 12) as i64);
+            let Some(seed) = seeds.next().or_else(fresh) else { break };
+            if self.stage.stop.is_stopped() || clock.now() >= self.until {
+                return;
+            }
+            let Some(op) = self.generated(seed, worker.id, worker.index).await else { return };
+            if let Some(at) = missing.iter().position(|it| it.is_like(&op)) {
+                missing.swap_remove(at);
+                let draw = Draw { worker: worker.id, seed, is_repeat: true };
+                self.send(worker, &op, Some(draw), clock.now()).await;
             }
         }
-    }
-
-    /// Draws an operation with the same function and key. `None` if the workload has moved on to other keys.
-    async fn draw_like(&self, like: &Operation, worker: usize, index: u64) -> Option<Operation> {
-        // Client programs get their seeds as JSON numbers.
-        let seed = (self.stage.seed.key(worker as u64, index).next() >> 12) as i64;
-        let placeholder = Operation { value: seed.into(), ..like.clone() }.on(TO_GENERATE);
-        let is_like = |drawn: &Operation| (&drawn.f, &drawn.key) == (&like.f, &like.key);
-        self.draw_until(&placeholder, (worker, index), DRAWS_FOR_A_KEY, is_like).await
+        let gone = missing.into_iter().filter(|it| !it.draw.is_repeat).chain(moved);
+        gone.for_each(|key| self.observer.iter().for_each(|it| it.criteria.forget_key(key)));
     }
 
     async fn start(&self, worker: &mut Worker, op: Operation, due: u64) {
-        let Some(op) = self.generated(op, worker.id, worker.index).await else { return };
+        let Some(seed) = self.seed_of(&op) else { return self.send(worker, &op, None, due).await };
+        let Some(drawn) = self.generated(seed, worker.id, worker.index).await else { return };
+        self.send(worker, &drawn, Some(Draw { worker: worker.id, seed, is_repeat: false }), due).await;
+    }
+
+    async fn send(&self, worker: &mut Worker, op: &Operation, draw: Option<Draw>, due: u64) {
         worker.index += 1;
-        self.perform(worker, &op, due).await;
+        self.perform(worker, op, draw, due).await;
         // A client that answers without ever waiting must not starve the others.
         tokio::task::consume_budget().await;
     }
@@ -467,38 +470,33 @@ impl Task {
         self.stage.target.described().map(|target| target.own_workload())
     }
 
-    /// Replaces a placeholder with the operation that the client program draws. `None` if that fails, which ends the run.
-    async fn generated(&self, op: Operation, worker: usize, index: u64) -> Option<Operation> {
-        let Some(own) = (op.on == TO_GENERATE).then(|| self.own_workload()).flatten() else {
-            return Some(op);
-        };
+    /// The seed of a placeholder, for which the client program draws an operation.
+    fn seed_of(&self, op: &Operation) -> Option<i64> {
+        (op.on == TO_GENERATE && self.own_workload().is_some()).then(|| op.value.as_int().unwrap_or(0))
+    }
+
+    /// The operation that the client program draws. `None` if that fails, which ends the run.
+    async fn generated(&self, seed: i64, worker: usize, index: u64) -> Option<Operation> {
         let via = Via { net: &*self.stage.net, slot: worker, layout: &self.stage.layout };
-        let drawn = own.generate(worker, index, op.value.as_int().unwrap_or(0), via).await;
+        let drawn = self.own_workload()?.generate(worker, index, seed, via).await;
         drawn.inspect_err(|e| self.stage.stop.stop(&e.to_string())).ok()
     }
 
     /// Draws for a placeholder with other seeds, until the function is one that the recovery waits for.
-    async fn draw_owed(&self, placeholder: &Operation, worker: usize, index: u64) -> Option<Operation> {
-        let owed = self.observer.as_ref()?.criteria.open_functions();
-        // They take turns, or a frequent one would crowd out the others.
-        let wanted = &owed[(worker + index as usize / 2).checked_rem(owed.len())?];
-        self.draw_until(placeholder, (worker, index), REDRAWS_MAX, |drawn| drawn.f == *wanted).await
-    }
-
-    /// Draws for a placeholder with up to so many seeds.
-    async fn draw_until(
+    async fn draw_owed(
         &self,
         placeholder: &Operation,
-        (worker, index): (usize, u64),
-        seeds: i64,
-        is_wanted: impl Fn(&Operation) -> bool,
-    ) -> Option<Operation> {
-        let seed = placeholder.value.as_int().filter(|_| placeholder.on == TO_GENERATE)?;
-        for attempt in 0..seeds {
-            let other = Operation { value: (seed ^ attempt).into(), ..placeholder.clone() };
-            let drawn = self.generated(other, worker, index).await?;
-            if is_wanted(&drawn) {
-                return Some(drawn);
+        worker: usize,
+        index: u64,
+    ) -> Option<(Operation, Draw)> {
+        let owed = self.observer.as_ref()?.criteria.open_functions();
+        let first = self.seed_of(placeholder)?;
+        // They take turns, or a frequent one would crowd out the others.
+        let wanted = &owed[(worker + index as usize / 2).checked_rem(owed.len())?];
+        for seed in (0..REDRAWS_MAX).map(|attempt| first ^ attempt) {
+            let drawn = self.generated(seed, worker, index).await?;
+            if drawn.f == *wanted {
+                return Some((drawn, Draw { worker, seed, is_repeat: false }));
             }
         }
         None
@@ -537,7 +535,7 @@ impl Task {
                 }
     }
 
-    async fn perform(&self, worker: &mut Worker, op: &Operation, due: u64) {
+    async fn perform(&self, worker: &mut Worker, op: &Operation, draw: Option<Draw>, due: u64) {
         let recorder = &self.stage.recorder;
         self.announce(worker);
         let invoked = recorder.invoke(worker.id, worker.process, op, due);
@@ -592,6 +590,7 @@ impl Task {
                 took: begun.elapsed(),
                 must_serve: deployment.must_serve(worker.at),
                 keeps_connection: worker.client.is_some(),
+                draw,
             };
             deployment.criteria.observe(op, &completion, attempt);
             deployment.taps.observe(op, worker.at, &completion);

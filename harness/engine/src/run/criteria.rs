@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::odds::{Odds, names_a_refusal};
+use super::odds::{Odds, names_a_failing_server, names_a_refusal};
 use super::peers::{CONCLUSIVE, Peers, SUSPICIOUS};
 use super::silences::Silences;
-use super::stuck::{StuckKeys, Unanswered};
+use super::stuck::{Draw, Reply, StuckKeys, Unanswered};
 use crate::described::OWN;
 use crate::operation::{Completion, Operation, Outcome};
 use crate::stop::Stop;
@@ -61,6 +61,8 @@ pub(crate) struct Attempt {
     pub must_serve: bool,
     /// A client program's connection is dropped unless it has got a definite answer.
     pub keeps_connection: bool,
+    /// Where an operation of a client program came from.
+    pub draw: Option<Draw>,
 }
 
 /// The attempts at a criterion since it was last met.
@@ -154,17 +156,19 @@ impl RecoveryCriteria {
             if is_silent && state.all_met.is_some() {
                 state.silences.add_after_probes(&op.f, attempt, has_timed_out);
             }
-            // The final reads cover the keys of the built-in workloads.
-            if op.on == OWN && !is_calm {
-                // A library may raise an error for a missing key, which shows before the faults too.
-                let is_familiar = state.odds.get(&op.f).is_some_and(|it| it.is_familiar(error));
-                if is_silent && (has_timed_out || !is_familiar) {
-                    let is_alone = attempt.quiet_since.is_some() && state.silences.has_node_answered(attempt);
-                    state.stuck.add(op, node, error, is_alone);
-                } else if is_ok || attempt.quiet_since.is_some() {
-                    state.stuck.remove(op, node);
+            let reply = match is_ok || may_be_refused {
+                true => Reply::Answer,
+                false if has_timed_out => Reply::Timeout,
+                false if is_silent || names_a_failing_server(error) => Reply::Outage,
+                false => Reply::Refusal,
+            };
+            let has_served = match is_calm {
+                true => {
+                    state.peers_by_function.get(&op.f).is_some_and(|it| it.served_calmly().contains(&node))
                 }
-            }
+                false => attempt.quiet_since.is_some() && state.silences.has_node_answered(attempt),
+            };
+            state.stuck.add(op, attempt, (reply, error), has_served);
         }
         let of_operation = match op.on {
             OWN => {
@@ -245,19 +249,18 @@ impl RecoveryCriteria {
         call(&mut self.state().silences)
     }
 
-    /// The keys that got no answer when they were last asked for.
-    pub(super) fn unanswered_keys(&self) -> Vec<Unanswered> {
-        self.state().stuck.owed().cloned().collect()
+    pub(super) fn with_keys<T>(&self, call: impl FnOnce(&StuckKeys) -> T) -> T {
+        call(&self.state().stuck)
     }
 
-    /// Stops waiting for the key of this operation.
-    pub fn forget_key(&self, op: &Operation, node: usize) {
-        self.state().stuck.remove(op, node);
+    /// Stops waiting for a key that the workload no longer draws.
+    pub fn forget_key(&self, key: &Unanswered) {
+        self.state().stuck.give_up(key);
     }
 
-    /// Whether the node has served this function in the time without faults that began at `quiet_since`.
-    pub(super) fn has_node_served(&self, node: usize, f: &str, quiet_since: Option<Instant>) -> bool {
-        self.state().peers_by_function.get(f).is_some_and(|it| it.has_served(node, quiet_since))
+    /// Whether the node is known to serve this function in the time without faults that began at `quiet_since`.
+    pub(super) fn is_no_standby(&self, node: usize, f: &str, quiet_since: Option<Instant>) -> bool {
+        self.state().peers_by_function.get(f).is_some_and(|it| it.is_no_standby(node, quiet_since))
     }
 
     /// Whether any operation has succeeded.
@@ -367,6 +370,7 @@ mod tests {
                 took: Duration::ZERO,
                 must_serve: true,
                 keeps_connection: word[2] == b'-',
+                draw: None,
             };
             criteria.observe(&op, &completion, attempt);
         }

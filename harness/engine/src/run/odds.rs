@@ -52,6 +52,11 @@ pub(super) fn names_a_refusal(error: &str) -> bool {
         || has_any(&["integrityerror", "constraint", "duplicate key", "duplicate entry"])
 }
 
+/// Whether an error has an HTTP status that blames the server.
+pub(super) fn names_a_failing_server(error: &str) -> bool {
+    words(error).iter().any(|it| ["500", "502", "503", "504"].contains(it))
+}
+
 impl Odds {
     pub fn add_success(&mut self) {
         let Failures { all, familiar } = std::mem::take(&mut self.since);
@@ -75,7 +80,7 @@ impl Odds {
         self.since.familiar += u32::from(self.is_familiar(error));
     }
 
-    /// Whether the function had such an error before the first fault too.
+    /// Whether such an error came before the first fault too.
     pub fn is_familiar(&self, error: &str) -> bool {
         let words = words(error);
         let Some(places) = self.calm_words.get(&words.len()) else { return false };

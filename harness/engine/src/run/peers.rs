@@ -70,9 +70,9 @@ impl Peers {
         self.all.failures += 1;
     }
 
-    /// Whether the node has had a success in the time without faults that began at `quiet_since`.
-    pub fn has_served(&self, node: usize, quiet_since: Option<Instant>) -> bool {
-        self.served_in.get(&node) == Some(&quiet_since)
+    /// Whether the node has had a success in the time without faults that began at `quiet_since`, or an earlier one beside others.
+    pub fn is_no_standby(&self, node: usize, quiet_since: Option<Instant>) -> bool {
+        self.served_in.get(&node).is_some_and(|since| *since == quiet_since || self.serve_together())
     }
 
     pub fn served_calmly(&self) -> &BTreeSet<usize> {

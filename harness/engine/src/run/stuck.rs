@@ -8,26 +8,49 @@ use std::time::Instant;
 use squall_facts::notes::UNSTEADY;
 use squall_history::Value;
 
+use super::criteria::Attempt;
+use super::odds::Odds;
 use super::recovery::{ROUND_TIME, Recovery};
 use super::{ActiveRun, FINAL_LIMIT_MIN};
 use crate::Error;
+use crate::described::UNTESTED;
 use crate::operation::Operation;
 use crate::scheduler::Load;
 
-/// The most keys that are remembered. The one whose last failure is the oldest goes first.
-const KEYS_MAX: usize = 200;
+/// The most keys that are remembered. Beyond that, a quarter of them is dropped: the least suspicious, and of those the oldest.
+const KEYS_MAX: usize = 4000;
 
 /// A node, a function and a key. A read also has its value, which may name what it reads.
 type Subject = (usize, Arc<str>, Value, Value);
+
+/// How a client program has drawn an operation.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Draw {
+    pub worker: usize,
+    pub seed: i64,
+    /// Whether it was drawn to try its key again.
+    pub is_repeat: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Reply {
+    Answer,
+    /// The client calls its failure definite, which may be an answer too.
+    Refusal,
+    Outage,
+    Timeout,
+}
 
 /// The last operation on such a key.
 #[derive(Clone, Debug)]
 pub(crate) struct Unanswered {
     pub op: Operation,
     pub node: usize,
-    pub error: String,
+    pub draw: Draw,
     /// How many in a row got no answer.
     pub count: u32,
+    reply: Reply,
+    error: String,
     /// Whether its node was answering others at the time.
     is_alone: bool,
     /// Grows with each failure of any key.
@@ -35,16 +58,32 @@ pub(crate) struct Unanswered {
 }
 
 impl Unanswered {
+    /// Whether the operation is on the same key.
+    pub fn is_like(&self, op: &Operation) -> bool {
+        subject(op, self.node) == subject(&self.op, self.node)
+    }
+
     /// Reading again is harmless. Writing again can cover up a loss, so that needs a sign that the key itself is stuck.
     fn is_owed(&self) -> bool {
-        self.op.read_only || self.count > 1 && self.is_alone
+        self.op.read_only || self.seems_stuck()
+    }
+
+    pub fn seems_stuck(&self) -> bool {
+        self.count > 1 && self.is_alone
     }
 }
 
+/// The keys of a client program's operations. The final reads cover those of the built-in workloads.
 #[derive(Debug, Default)]
 pub(super) struct StuckKeys {
     keys: BTreeMap<Subject, Unanswered>,
     failures: u64,
+    /// The owed keys for which there was no room.
+    dropped: usize,
+    /// Keys that seemed stuck, and that the workload did not draw again.
+    undrawn: Vec<Unanswered>,
+    /// The errors of each function between the start and the first fault. A library may raise one for a missing key.
+    usual: BTreeMap<Arc<str>, Odds>,
 }
 
 fn subject(op: &Operation, node: usize) -> Subject {
@@ -52,32 +91,69 @@ fn subject(op: &Operation, node: usize) -> Subject {
 }
 
 impl StuckKeys {
-    /// Forgets the key of an operation, as when that was answered.
-    pub fn remove(&mut self, op: &Operation, node: usize) {
+    pub fn give_up(&mut self, key: &Unanswered) {
+        self.undrawn.extend(key.seems_stuck().then(|| key.clone()));
+        self.remove(&key.op, key.node);
+    }
+
+    fn remove(&mut self, op: &Operation, node: usize) {
         if !self.keys.is_empty() {
             self.keys.remove(&subject(op, node));
         }
     }
 
-    /// `is_alone` says that no fault is active, and that the node has answered others since the last one.
-    pub fn add(&mut self, op: &Operation, node: usize, error: &str, is_alone: bool) {
-        let subject = subject(op, node);
+    /// Takes note of an operation. `has_served` says that no fault is active, and that its node has answered since the last one;
+    /// before the first, that it has served this function.
+    pub fn add(&mut self, op: &Operation, attempt: Attempt, (reply, error): (Reply, &str), has_served: bool) {
+        let Attempt { node, draw: Some(draw), .. } = attempt else { return };
+        let is_usual = || self.usual.get(&op.f).is_some_and(|it| it.is_familiar(error));
+        let is_answer = match reply {
+            Reply::Answer => true,
+            Reply::Refusal => !op.read_only || is_usual(),
+            Reply::Outage => is_usual(),
+            Reply::Timeout => false,
+        };
+        if attempt.is_calm {
+            if has_served && reply != Reply::Answer {
+                self.usual.entry(op.f.clone()).or_default().add_failure(error, true);
+            }
+        } else if !is_answer {
+            let (op, error) = (op.clone(), error.to_owned());
+            self.insert(Unanswered {
+                op,
+                node,
+                draw,
+                count: 1,
+                reply,
+                error,
+                is_alone: has_served,
+                order: 0,
+            });
+        } else if reply == Reply::Answer || attempt.quiet_since.is_some() {
+            self.remove(op, node);
+        }
+    }
+
+    fn insert(&mut self, mut key: Unanswered) {
+        let subject = subject(&key.op, key.node);
         // The function as a whole has its own criteria.
         if (&subject.2, &subject.3) == (&Value::Nil, &Value::Nil) {
             return;
         }
         self.failures += 1;
-        let count = self.keys.get(&subject).map_or(0, |it| it.count) + 1;
-        let (op, error) = (op.clone(), error.to_owned());
-        self.keys.insert(subject, Unanswered { op, node, error, count, is_alone, order: self.failures });
+        key.order = self.failures;
+        key.count += self.keys.get(&subject).map_or(0, |it| it.count);
+        self.keys.insert(subject, key);
         if self.keys.len() > KEYS_MAX {
-            let least = self.keys.iter().min_by_key(|(_, it)| (it.is_owed(), it.is_alone, it.order));
-            least.map(|(subject, _)| subject.clone()).and_then(|it| self.keys.remove(&it));
+            let rank = |it: &Unanswered| (it.is_owed(), it.is_alone, it.order);
+            let least = *Vec::from_iter(self.keys.values().map(rank)).select_nth_unstable(KEYS_MAX / 4).1;
+            let dropped = self.keys.extract_if(.., |_, it| rank(it) < least);
+            self.dropped += dropped.filter(|(_, it)| it.is_owed()).count();
         }
     }
 
     /// The keys that must be tried again.
-    pub fn owed(&self) -> impl Iterator<Item = &Unanswered> {
+    fn owed(&self) -> impl Iterator<Item = &Unanswered> {
         self.keys.values().filter(|it| it.is_owed())
     }
 }
@@ -95,17 +171,21 @@ impl ActiveRun<'_> {
         let (mut round, mut is_late) = (0, false);
         // A correct system may refuse the keys whose data was damaged.
         while self.spoilt_nodes().next().is_none() && !deployment.stop.is_stopped() && !self.room.is_short() {
-            let mut owed = criteria.unanswered_keys();
-            owed.retain(|it| load.reaches(it.node) && deployment.must_serve(it.node));
+            let mut owed = criteria.with_keys(|it| Vec::from_iter(it.owed().cloned()));
+            owed.retain(|it| deployment.must_serve(it.node));
             if round > 0 {
                 // A standby answers no key at all.
-                owed.retain(|it| criteria.has_node_served(it.node, &it.op.f, deployment.quiet_since()));
+                owed.retain(|it| criteria.is_no_standby(it.node, &it.op.f, deployment.quiet_since()));
             }
             if is_late {
                 // Keys that hang may have left no time for the others.
                 owed.retain(|it| it.is_alone);
             }
-            if owed.is_empty() || is_late {
+            // Waiting would rarely change a refusal, and it may be right.
+            let is_over = is_late || round > 1 && owed.iter().all(|it| it.reply == Reply::Refusal);
+            if owed.is_empty() || is_over {
+                let refused = Vec::from_iter(owed.extract_if(.., |it| it.reply == Reply::Refusal));
+                self.warn_of_keys(&refused);
                 return Ok(owed);
             }
             deployment.set_awaited(Some("all keys to be answered again".into()));
@@ -124,22 +204,49 @@ impl ActiveRun<'_> {
         Ok(Vec::new())
     }
 
+    /// Names the keys that are still `refused`, and those that were not tried again.
+    fn warn_of_keys(&self, refused: &[Unanswered]) {
+        let (dropped, undrawn) = self.deployment.criteria.with_keys(|it| (it.dropped, it.undrawn.clone()));
+        for (_, what) in self.describe_keys(refused, "is still refused after healing") {
+            self.note("warning", what);
+        }
+        for (_, what) in self.describe_keys(&undrawn, "got no answer and was not drawn again") {
+            self.note("warning", format!("{UNTESTED}the recovery of a key, because {what}"));
+        }
+        if dropped > 0 {
+            let text = format!(
+                "{UNTESTED}the recovery of some keys, because over {KEYS_MAX} got no answer; use fewer keys, or a lower `rate`"
+            );
+            self.note("warning", text);
+        }
+    }
+
     /// Leaves the recovery undecided, with a cause for each function. `seconds` have passed since healing.
     pub(super) fn note_stuck_keys(&self, stuck: &[Unanswered], seconds: f64) -> Recovery {
-        let mut by_function = BTreeMap::<&str, Vec<&Unanswered>>::new();
-        stuck.iter().for_each(|it| by_function.entry(&it.op.f).or_default().push(it));
-        for (f, keys) in by_function {
-            let Unanswered { op, node, error, count, .. } = keys[0];
-            let key = if op.key == Value::Nil { &op.value } else { &op.key };
-            let more = if keys.len() > 1 { format!(" and {} more", keys.len() - 1) } else { String::new() };
-            let why = format!(
-                "`{f}` of {key}{more} still gets no answer {seconds:.0} s after healing, although other keys do \
-                 ({count} attempts on {}; the last: {error}); if that is a right answer, return it as a result",
-                self.deployment.name(*node)
-            );
+        for (f, why) in
+            self.describe_keys(stuck, &format!("still gets no answer {seconds:.0} s after healing"))
+        {
             self.note_undecided(Some(&format!("{UNSTEADY}/{f}")), why);
         }
         Recovery::Partial
+    }
+
+    /// A sentence for each function, which says that its keys have this `symptom`.
+    fn describe_keys<'a>(&self, keys: &'a [Unanswered], symptom: &str) -> Vec<(&'a str, String)> {
+        let mut by_function = BTreeMap::<&str, Vec<&Unanswered>>::new();
+        keys.iter().for_each(|it| by_function.entry(&it.op.f).or_default().push(it));
+        let describe = |(f, keys): (&'a str, Vec<&Unanswered>)| {
+            let Unanswered { op, node, error, count, .. } = keys[0];
+            let key = if op.key == Value::Nil { &op.value } else { &op.key };
+            let more = if keys.len() > 1 { format!(" and {} more", keys.len() - 1) } else { String::new() };
+            let text = format!(
+                "`{f}` of {key}{more} {symptom}, although other keys are served ({count} attempts on {}; the last: {error}); \
+                 if that is a right answer, return it as a result",
+                self.deployment.name(*node)
+            );
+            (f, text)
+        };
+        by_function.into_iter().map(describe).collect()
     }
 }
 
@@ -147,19 +254,30 @@ impl ActiveRun<'_> {
 mod tests {
     use super::*;
 
-    /// A word is a `r`ead or a `w`rite, its key, and `+` for an answer, `?` for none, or `!` for none while others get theirs.
+    /// A word is a `r`ead or a `w`rite, its key, and `+` for an answer, `?` for none, `!` for none while others get theirs, or
+    /// `-` for a refusal then. `|` is the first fault.
     fn owed(words: &str) -> Vec<i64> {
-        let mut keys = StuckKeys::default();
+        let (mut keys, mut is_calm) = (StuckKeys::default(), words.contains('|'));
         for word in words.split_whitespace() {
-            let key: i64 = word[1..word.len() - 1].parse().unwrap();
+            is_calm &= word != "|";
+            let Some(Ok(key)) = word.get(1..word.len() - 1).map(str::parse::<i64>) else { continue };
             let make = if word.starts_with('r') { Operation::read } else { Operation::new };
-            let op = make(&"f".into(), key.into(), Value::Nil);
-            match word.ends_with('+') {
-                true => keys.remove(&op, 0),
-                false => keys.add(&op, 0, "503", word.ends_with('!')),
-            }
+            let (reply, has_served) = match word.chars().last() {
+                Some('+') => (Reply::Answer, true),
+                Some('-') => (Reply::Refusal, true),
+                last => (Reply::Outage, last == Some('!')),
+            };
+            let attempt = Attempt { is_calm, draw: Some(Draw::default()), ..Attempt::default() };
+            keys.add(&make(&"f".into(), key.into(), Value::Nil), attempt, (reply, "no"), has_served);
         }
         keys.owed().filter_map(|it| it.op.key.as_int()).collect()
+    }
+
+    #[test]
+    fn only_the_errors_of_a_node_that_has_started_are_usual() {
+        assert_eq!(owed("r1? | r2? r3-"), [2, 3]);
+        assert!(owed("r1! | r2? r3-").is_empty());
+        assert!(owed("w1- w1-").is_empty());
     }
 
     #[test]
@@ -172,6 +290,6 @@ mod tests {
     fn a_long_outage_does_not_push_out_a_key_that_is_stuck() {
         let outage = String::from_iter((1..=2 * KEYS_MAX).map(|key| format!(" r{key}?")));
         let owed = owed(&format!("r0? r0!{outage}"));
-        assert_eq!((owed.len(), owed[0], owed[1]), (KEYS_MAX, 0, KEYS_MAX as i64 + 2));
+        assert!(owed.len() <= KEYS_MAX && owed[0] == 0 && owed[1] > KEYS_MAX as i64, "{:?}", &owed[..2]);
     }
 }

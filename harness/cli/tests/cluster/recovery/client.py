@@ -1,6 +1,7 @@
 """Writes and reads, with a timeout that is shorter than squall's."""
 
 import sys
+import time
 
 import squall
 
@@ -30,6 +31,8 @@ if sys.argv[1].startswith("keys-"):
         try:
             ask(node, request)
         except squall.Fail as error:
+            if sys.argv[1] == "keys-refused":
+                raise
             raise squall.Info("no database") from error
 
     @squall.operation(key=lambda draw: draw.randrange(500), read_only=True)
@@ -41,6 +44,17 @@ if sys.argv[1].startswith("keys-"):
     )
     def like(node, op):
         look_up(node, f"row{op.key}={op.value}")
+
+
+if sys.argv[1] == "sessions":
+
+    @squall.operation(key=lambda draw: int(time.monotonic()), read_only=True)
+    def resume(node, op):
+        squall.always("the session is alive", time.monotonic() - op.key < 3)
+        with node.socket(timeout=0.5) as server:
+            server.sendall(b"session\n")
+            if server.recv(2) != b"ok":
+                raise squall.Info("no database")
 
 
 if sys.argv[1] == "lags":

@@ -21,7 +21,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 18] = [
+const CASES: [Case; 20] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -140,13 +140,29 @@ const CASES: [Case; 18] = [
         habit: "keys-cached",
         step: LATE_KILL,
         code: 2,
-        words: "although other keys do",
+        words: "although other keys are served",
     },
     Case {
         name: "waits_for_a_cached_error_to_expire",
         fronts: 1,
         habit: "keys-expire",
         step: LATE_KILL,
+        code: 0,
+        words: "recovered",
+    },
+    Case {
+        name: "names_a_page_that_stays_refused",
+        fronts: 1,
+        habit: "keys-refused",
+        step: LATE_KILL,
+        code: 0,
+        words: "is still refused after healing",
+    },
+    Case {
+        name: "reads_only_keys_that_the_test_still_draws",
+        fronts: 1,
+        habit: "sessions",
+        step: "{at: 1s, fault: kill, on: db, for: 2s}",
         code: 0,
         words: "recovered",
     },

@@ -46,7 +46,7 @@ STUCK = {}
 def forward(request):
     key = request.partition(b"=")[0]
     if STUCK.get(key, 0) > time.monotonic():
-        return b""
+        return b"no" if HABIT == "keys-refused" else b""
     if IS_RESTARTED and HABIT == "read-only" and request != b"ping":
         return b"no"
     try:

@@ -102,8 +102,6 @@ function noteOwnSource(error, meta) {
   }
   const isOutage = (/** @type {unknown} */ it) =>
     "syscall" in Object(it) || it instanceof Fail || it instanceof Info;
-  // A `SyntaxError` comes from parsing a reply that was cut.
-  if (error instanceof SyntaxError) return;
   if ([error, Object(error).cause].some(isOutage)) return;
   const note = (/** @type {string} */ place) =>
     void Object.assign(meta, { raised_in: place, raised: describe(error) });
@@ -114,6 +112,8 @@ function noteOwnSource(error, meta) {
     /\/node_modules\/|^\/usr\/(share|lib)\//.test(file) ||
     file.startsWith(__dirname + path.sep);
   if (file.startsWith("/") && !isInstalled) note(`${file}:${line}`);
+  // A reply that cannot be parsed may have been cut, or be a damaged value.
+  else if (error instanceof SyntaxError) note("a parser");
 }
 
 /** @param {Error} error */

@@ -73,6 +73,7 @@ impl fmt::Display for Reason {
 
 /// The tag of [`Warning::Untested`].
 pub const UNTESTED: &str = "not tested: ";
+const EXCEPTION_AT: &str = "an exception at ";
 const BROKE: &str = "the run broke: ";
 const FAILED_CHILD: &str = "a child process failed: ";
 const FAILED_AT_START: &str = "a short command failed during a start: ";
@@ -89,6 +90,8 @@ pub enum Warning<'a> {
     FailedChild(&'a str),
     /// The same for a short one during its program's start, where a script may expect that.
     FailedAtStart(&'a str),
+    /// The place and the text of an exception that counts as an outage, and may be a failed check.
+    OwnException(&'a str),
     Other(&'a str),
 }
 
@@ -99,7 +102,8 @@ impl<'a> Warning<'a> {
             .map(Warning::Untested)
             .or(stored.strip_prefix(BROKE).map(Warning::Broke))
             .or(stored.strip_prefix(FAILED_CHILD).map(Warning::FailedChild))
-            .or(stored.strip_prefix(FAILED_AT_START).map(Warning::FailedAtStart));
+            .or(stored.strip_prefix(FAILED_AT_START).map(Warning::FailedAtStart))
+            .or(stored.strip_prefix(EXCEPTION_AT).map(Warning::OwnException));
         tagged.unwrap_or(Warning::Other(stored))
     }
 
@@ -116,6 +120,7 @@ impl fmt::Display for Warning<'_> {
             Warning::Broke(error) => write!(f, "{BROKE}{error}"),
             Warning::FailedChild(what) => write!(f, "{FAILED_CHILD}{what}"),
             Warning::FailedAtStart(what) => write!(f, "{FAILED_AT_START}{what}"),
+            Warning::OwnException(what) => write!(f, "{EXCEPTION_AT}{what}"),
             Warning::Other(text) => f.write_str(text),
         }
     }

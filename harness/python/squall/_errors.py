@@ -17,6 +17,8 @@ _CONNECTED = frozenset(
     "asyncio concurrent dbm ftplib http imaplib multiprocessing nntplib poplib selectors shelve smtplib "  # noqa: SIM905
     "socket sqlite3 ssl subprocess telnetlib urllib xmlrpc".split()
 )
+# These have no frames.
+_NATIVE_PARSERS = ("_pickle", "_lzma", "binascii", "decimal", "zlib")
 
 #: `connected`: whether this thread's current attempt has made a connection already.
 attempt = threading.local()
@@ -69,7 +71,7 @@ def _parsed_at(error: BaseException) -> TracebackType | None:
         module = str(trace.tb_frame.f_globals.get("__name__")).partition(".")[0]
         if is_own(file) and not _is_from_library(trace):
             call, is_pure = trace, trace.tb_next is not None
-        elif not _is_standard(file) or module in _CONNECTED:
+        elif module != "squall" and (not _is_standard(file) or module in _CONNECTED):
             is_pure = False
         trace = trace.tb_next
     return call if is_pure else None
@@ -113,8 +115,11 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     is_raised = code.co_code[last_own.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
     # An exception of the user's own class may have come through a future.
     defined_in = getattr(sys.modules.get(type(error).__module__), "__file__", None)
-    # A connection that ends gives a parser nothing, or a part. So may a store that has damaged a value.
-    is_unreadable = _parsed_at(error) is not None and getattr(error, "doc", 1) != ""
+    # A connection that ends gives a parser nothing, but a `Response` is whole. The store may have damaged the value.
+    is_of_parser = type(error).__module__ in _NATIVE_PARSERS or _parsed_at(error)
+    callee = last_own.tb_next and last_own.tb_next.tb_frame.f_globals.get("__package__")
+    is_whole = callee == __package__
+    is_unreadable = is_of_parser and (is_whole or getattr(error, "doc", 1) != "")
     if (
         is_own(defined_in or "")
         or is_unreadable

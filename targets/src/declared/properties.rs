@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 use squall_engine::described::OWN_EXCEPTION;
 use squall_engine::recorder::Recorder;
 use squall_facts::UNTESTED;
+use squall_facts::Warning;
 use squall_facts::notes::{Property, Warned, plain, warning};
 use squall_history::{Event, Note};
 
@@ -72,7 +73,7 @@ impl Properties {
         }
         let wordings = seen.entry((place.to_owned(), class.to_owned())).or_default();
         if wordings.len() < WORDINGS_MAX && wordings.insert(text.replace(|c: char| c.is_ascii_digit(), "")) {
-            let text = format!("an exception at {place} counts as an outage: {text}");
+            let text = Warning::OwnException(&format!("{place} counts as an outage: {text}")).to_string();
             self.note(OWN_EXCEPTION, text.chars().take(DETAILS_CHARS_MAX).collect(), Json::Null);
         }
         Ok(())

@@ -14,12 +14,15 @@ pub(super) struct Suspects {
     children: BTreeSet<String>,
     /// What the stored run has tested, and one of these runs has not.
     untested: BTreeSet<String>,
+    /// The first new exception of the test, which a change may have put in the place of the failure.
+    exception: Option<String>,
     has_lost_a_program: bool,
 }
 
 impl Suspects {
     pub fn among<'a>(warnings: impl Iterator<Item = &'a String>, stored: &Stored) -> Suspects {
         let (mut children, mut untested) = (BTreeSet::new(), BTreeSet::new());
+        let mut exception = None;
         for warning in warnings {
             let is_new = !stored.result.warnings.contains(warning);
             match Warning::read(warning) {
@@ -27,11 +30,14 @@ impl Suspects {
                 Warning::FailedChild(_) => children.insert(inert(warning)),
                 Warning::FailedAtStart(_) if is_new => children.insert(inert(warning)),
                 Warning::Untested(_) if is_new => untested.insert(inert(warning)),
+                Warning::OwnException(_) if is_new && exception.is_none() => {
+                    exception.replace(inert(warning)).is_none()
+                }
                 _ => false,
             };
         }
         let has_lost_a_program = stored.findings().iter().any(|(check, _)| OF_PROGRAMS.contains(&&**check));
-        Suspects { children, untested, has_lost_a_program }
+        Suspects { children, untested, exception, has_lost_a_program }
     }
 
     /// Why the runs prove no fix.
@@ -42,6 +48,11 @@ impl Suspects {
 
     /// Each on a new line.
     pub fn lines(&self) -> String {
-        self.children.iter().chain(&self.untested).map(|it| format!("\nwarning: in some run, {it}")).collect()
+        self.children
+            .iter()
+            .chain(&self.untested)
+            .chain(&self.exception)
+            .map(|it| format!("\nwarning: in some run, {it}"))
+            .collect()
     }
 }

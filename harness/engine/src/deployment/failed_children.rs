@@ -81,9 +81,8 @@ impl OfNode {
         let ChildFailure { name, exit, kind, .. } = failure;
         match kind {
             ChildKind::Worker => false,
-            ChildKind::ShortCommand => {
-                *exit == Exit::Signal(SIGPIPE) || QUESTIONS.split(' ').any(|it| it == name)
-            }
+            _ if QUESTIONS.split(' ').any(|it| it == name) => true,
+            ChildKind::ShortCommand => *exit == Exit::Signal(SIGPIPE),
             ChildKind::ShortCopy => is_shell(name) && self.is_part_of_start(failure, served),
         }
     }

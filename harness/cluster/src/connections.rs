@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+pub use squall_link::http::Statuses;
 use tokio::net::TcpStream;
 
 use crate::network::{NameCommand, NameReply};
@@ -103,6 +104,8 @@ pub struct Received {
     pub bytes: u64,
     /// Connections that were refused or reset, by the sender or by a fault.
     pub resets: u64,
+    /// The kinds of the replies of HTTP.
+    pub statuses: Statuses,
 }
 
 fn only_built_in<T>(what: &str) -> Result<T, Error> {

@@ -53,8 +53,6 @@ def draw_services(dice: Dice) -> Project:
 
     project = Project(programs={"service.py", "orders.py"})
     project.top["client"] = {"command": ["python3", "orders.py"]}
-    if dice.one_in("pages", 4):
-        project.top["client"]["command"].append("pages")
     api = project.roles["api"] = role("api", "tls", "mutual", "chunked")
     app = project.roles["app"] = role("app", "tls", "mutual", "pooled", "worker")
     app["depends_on"] = "api"
@@ -75,6 +73,14 @@ def draw_services(dice: Dice) -> Project:
             connect = "import socket; socket.create_connection(('127.0.0.1', 7000))"
             own["end"] = f'python3 -c "{connect}" && {own["end"]}'
         api["faults"] = {"own-closed": own}
+    if dice.one_in("pages", 4):
+        project.top["client"]["command"].append("pages")
+    elif dice["fault"] == "own-closed" and dice.one_in("suite", 3):
+        # A hunt of it takes minutes.
+        dice.limit(NAMED)
+        project.programs.add("test_orders.py")
+        del project.top["client"]
+        project.top["test"] = {"workload": "python3 -m unittest", "pause": "200ms"}
     if dice["trial"] == "campaign":
         project.campaign = campaign(dice)
     return project

@@ -9,6 +9,8 @@
 
 mod delay;
 mod draws;
+#[doc(hidden)]
+pub mod http;
 mod link;
 mod policy;
 #[doc(hidden)]

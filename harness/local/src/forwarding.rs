@@ -337,11 +337,18 @@ impl Forwarder {
         let bytes = view.map_or(0, |view| view.said()) as u64;
         let is_reset =
             view.and_then(|view| view.control()).is_some_and(|(flags, _)| flags & packet::RST != 0);
+        let mut head = [0; squall_link::http::HEAD];
+        let ports = view.and_then(|view| {
+            let (ports, payload) = (view.ports()?, view.tcp_payload().filter(|it| !it.is_empty())?);
+            head.iter_mut().zip(payload).for_each(|(to, byte)| *to = *byte);
+            Some(ports)
+        });
         let written = self.write(port, frame, None);
         let crate::links::Link { counters, received, .. } = &mut self.table.lock()[link];
         if written {
             received.bytes += bytes;
             received.resets += u64::from(is_reset);
+            ports.into_iter().for_each(|ports| received.statuses.add(ports.into(), &head));
             counters.delivered += count;
             counters.delivered_bytes += (frame.len() - HEADROOM) as u64;
         } else {

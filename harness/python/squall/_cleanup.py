@@ -64,25 +64,35 @@ def _may_report(handler: ast.ExceptHandler, error: BaseException) -> bool:
 
     if isinstance(error, AssertionError):
         return not all(isinstance(it, (ast.Pass, ast.Continue)) for it in handler.body)
-    calls = (it.func for it in ast.walk(handler) if isinstance(it, ast.Call))
-    names = (getattr(it, "attr", getattr(it, "id", "")) for it in calls)
+    names = _called(handler)
     return any(isinstance(it, ast.Assert) for it in ast.walk(handler)) or any(
         name.startswith(_CONVICTING) or name == "AssertionError" for name in names
     )
 
 
 def _polls(attempt: ast.Try, nodes: list[ast.AST]) -> bool:
-    """Whether a loop repeats the attempt, and ends at its first success."""
+    """Whether a loop repeats the attempt, and ends at its first success or waits after a failure."""
     import ast
 
-    def leaves(statements: list[ast.stmt]) -> bool:
-        return any(isinstance(it, (ast.Break, ast.Return)) for it in statements)
+    def leaves(it: ast.stmt) -> bool:
+        if isinstance(it, (ast.With, ast.AsyncWith)):
+            return any(map(leaves, it.body))
+        return isinstance(it, (ast.Break, ast.Return))
 
     for loop in nodes:
         if isinstance(loop, (ast.For, ast.While)) and attempt in loop.body:
             rest = loop.body[loop.body.index(attempt) + 1 :]
-            return leaves([*attempt.body, *attempt.orelse, *rest])
+            waits = any("sleep" in _called(it) for it in attempt.handlers)
+            return waits or any(map(leaves, [*attempt.body, *attempt.orelse, *rest]))
     return False
+
+
+def _called(node: ast.AST) -> list[str]:
+    """The names of the functions that this code calls."""
+    import ast
+
+    calls = (it.func for it in ast.walk(node) if isinstance(it, ast.Call))
+    return [getattr(it, "attr", getattr(it, "id", "")) for it in calls]
 
 
 def _fate_in(frame: FrameType, line: int, error: BaseException) -> int:

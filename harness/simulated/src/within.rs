@@ -142,10 +142,12 @@ pub(crate) fn accepted(from: usize, to: usize) -> io::Result<u64> {
     unsafe { call(own::ACCEPTED, [from as u64, to as u64, 0, 0]) }
 }
 
-/// How many connections of a directed link's sender were refused or reset.
-pub(crate) fn broken(from: usize, to: usize) -> io::Result<u64> {
-    // SAFETY: nothing is read or written.
-    unsafe { call(own::BROKEN, [from as u64, to as u64, 0, 0]) }
+/// How many connections of a directed link's sender were refused or reset, and the counts of the statuses that it has got.
+pub(crate) fn broken(from: usize, to: usize) -> io::Result<(u64, [u64; 3])> {
+    let mut statuses = [0; 3];
+    // SAFETY: the call writes three numbers.
+    let count = unsafe { call(own::BROKEN, [from as u64, to as u64, statuses.as_mut_ptr() as u64, 0]) }?;
+    Ok((count, statuses))
 }
 
 /// Sends every process of a node a signal: how many there are.

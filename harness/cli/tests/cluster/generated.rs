@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 156] = [
+const NIGHTLY: [(&str, &str, &str); 157] = [
+    ("outage_behind_a_server", "1-3", "twist=service-confirms-while-closed suite=yes ends-by-request=no"),
     ("cached_errors", "1-6", "twist=service-caches-an-error"),
     ("collected_assertions", "1-2", "twist=cleanup-fails-in-a-collector package=python members=none"),
     ("lost_value_in_a_parser", "1-2", "twist=parses-nothing package=python members=none"),

@@ -1,6 +1,6 @@
 //! The links between one host of test commands and the nodes under test.
 
-use squall_cluster::connections::Connections;
+use squall_cluster::connections::{Connections, Statuses};
 use squall_cluster::{Endpoint, LinkCounters, LinkPolicy};
 
 use crate::deployment::layers::Layers;
@@ -22,6 +22,8 @@ pub struct LinkReading {
     pub resets: u64,
     /// Packets that a fault has dropped or delayed.
     pub hindered: u64,
+    /// The kinds of the replies of HTTP that the test has got.
+    pub statuses: Statuses,
 }
 
 /// The links of one host.
@@ -62,6 +64,7 @@ impl<'a> TestLinks<'a> {
             answers: back.bytes,
             packets: sum(|it| it.delivered),
             resets: back.resets,
+            statuses: back.statuses,
             hindered: sum(|it| it.cut + it.lost + it.silenced + it.delayed + it.corrupted + it.reset),
         }
     }

@@ -99,7 +99,7 @@ class Store(unittest.TestCase):
                 with contextlib.ExitStack() as stack:
                     stack.callback(connect)
                     self.assertEqual(1, 2)
-                break
+                    break
             except AssertionError as error:
                 last = error
         else:

@@ -117,6 +117,7 @@ impl Kernel {
                 self.links.accepted(a as usize, b as usize) as i64
             }
             own::BROKEN if a.max(b) <= address::UNBOUND as u64 => {
+                program.put_u64(c, &self.links.statuses(b as usize, a as usize).numbers());
                 self.links.broken(a as usize, b as usize) as i64
             }
             own::FORGET => self.forget_connections(

@@ -1,5 +1,6 @@
 //! The simulation's directed links: applies the link model and counts its decisions.
 
+use squall_link::http::Statuses;
 use squall_link::{Draws, Fate, Packet, Policy, Purpose};
 
 use crate::Random;
@@ -53,6 +54,7 @@ struct LinkState {
     accepted: u64,
     /// Connections of the sender that were refused or reset.
     broken: u64,
+    statuses: Statuses,
     /// Since when it has this policy.
     since: u64,
     model: squall_link::Link,
@@ -122,6 +124,7 @@ impl Links {
             counters,
             accepted: 0,
             broken: 0,
+            statuses: Statuses::NONE,
             since: 0,
             model: squall_link::Link::IDLE,
         };
@@ -198,6 +201,15 @@ impl Links {
         if let Some(Route { from, to, .. }) = link {
             self.states[from][to].broken += 1;
         }
+    }
+
+    /// Counts the data of a connection that begins with `head`.
+    pub(crate) fn count_status(&mut self, Route { from, to, ports }: Route, head: &[u8]) {
+        self.states[from][to].statuses.add(ports, head);
+    }
+
+    pub(crate) fn statuses(&self, from: usize, to: usize) -> Statuses {
+        self.states[from][to].statuses
     }
 
     pub(crate) fn broken(&self, from: usize, to: usize) -> u64 {

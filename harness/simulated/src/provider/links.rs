@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
-use squall_cluster::connections::{Connections, Diversion, Forgetting, PortPolicy, Received, ReplyRule};
+use squall_cluster::connections::{
+    Connections, Diversion, Forgetting, PortPolicy, Received, ReplyRule, Statuses,
+};
 use squall_cluster::network::{NameCommand, NameReply};
 use squall_cluster::{ClientNet, Endpoint, Error, LinkCounters, LinkPolicy, Links};
 use squall_kernel::{Policy, address, own};
@@ -145,8 +147,12 @@ impl Connections for SimulatedLinks {
     }
 
     fn received(&self, from: Endpoint, to: Endpoint) -> Option<Received> {
-        let resets = within::broken(place(to), place(from)).ok()?;
-        Some(Received { bytes: self.counters(from, to).delivered_bytes, resets })
+        let (resets, statuses) = within::broken(place(to), place(from)).ok()?;
+        Some(Received {
+            bytes: self.counters(from, to).delivered_bytes,
+            resets,
+            statuses: Statuses::of(statuses),
+        })
     }
 
     fn accepted(&self, from: Endpoint, to: Endpoint) -> Option<u64> {

@@ -132,7 +132,7 @@ impl Execution {
 
     /// How it ended and what its worst case said, or else what it printed last, in one line.
     pub fn summary(&self) -> String {
-        let worst = self.failures().into_iter().next().filter(|_| self.has_failed_cases);
+        let worst = self.failures().into_iter().next().filter(|it| self.has_failed_cases || it.was_replaced);
         let said = worst.map(|case| {
             let text = format!("“{}”: {}", case.name, case.messages.last().map_or("no message", |it| it));
             first_words(&Vec::from_iter(text.split_whitespace()).join(" "))

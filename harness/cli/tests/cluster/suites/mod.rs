@@ -76,6 +76,13 @@ pub fn tests() -> Vec<Test> {
             evidence::a_case_that_survives_outages_convicts("local")
         })
         .nightly(),
+        Test::new("an_outage_behind_a_server_convicts_nobody_in_a_simulation", || {
+            evidence::an_outage_behind_a_server_convicts_nobody("simulated")
+        }),
+        clusters("an_outage_behind_a_server_convicts_nobody_on_local", || {
+            evidence::an_outage_behind_a_server_convicts_nobody("local")
+        })
+        .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
         Test::new("a_clean_up_that_meets_an_outage_hides_no_failure", evidence::a_clean_up_hides_no_failure),
         Test::new(

@@ -189,7 +189,12 @@ impl Kernel {
 
     /// The beginning of the last `bytes` that were sent to the end `to`.
     pub(super) fn head(&mut self, to: usize, bytes: u64) -> Head {
-        let (end, mut head) = (&mut self.files[to].end, [0; 96]);
+        self.first_bytes(to, bytes)
+    }
+
+    /// The same with any length. Zeros fill it up.
+    pub(super) fn first_bytes<const N: usize>(&mut self, to: usize, bytes: u64) -> [u8; N] {
+        let (end, mut head) = (&mut self.files[to].end, [0; N]);
         for (byte, at) in head.iter_mut().zip(end.sent - bytes..end.sent) {
             *byte = self.buffers.piece(end, at, 1)[0];
         }

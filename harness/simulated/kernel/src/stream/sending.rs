@@ -3,7 +3,7 @@
 //! The receiver keeps nothing that comes out of order, so after a loss everything from there on is sent again. While
 //! neither direction has a fault, a write leaves at once as one segment.
 
-use squall_link::tls;
+use squall_link::{http, tls};
 
 use crate::end::{Cargo, Segment};
 use crate::file::Kind;
@@ -109,6 +109,10 @@ impl Kernel {
             let is_tls = tls::is_record(&self.head(to, len as u64));
             self.reject(file, if is_tls { tls::GRACE } else { 0 });
             return self.reject(to, 0);
+        }
+        if let Some(route) = self.link(file).filter(|_| len > 0 && !self.is_deaf(to)) {
+            let head: [u8; http::HEAD] = self.first_bytes(to, len as u64);
+            self.links.count_status(route, &head);
         }
         self.push(file);
     }

@@ -188,6 +188,11 @@ impl<'a> Lab<'a> {
             self.convicted.push(case.clone());
             return Ok(Finding::Decided(Cause::WrongAnswer));
         }
-        Ok(Finding::Open("an outage preceded it, but was not shown to be its cause"))
+        Ok(Finding::Open(match doubt.own.has_server_error(case) {
+            true => {
+                "a server had answered it with a status from 500 on; if it checks for that, let its message show the status"
+            }
+            false => "an outage preceded it, but was not shown to be its cause",
+        }))
     }
 }

@@ -39,10 +39,12 @@ pub(in crate::declared::commands) struct Timeline {
     pub length: Duration,
     /// Whether there was traffic while a fault was active.
     pub has_met_fault: bool,
-    /// Whether a connection was refused or reset, whatever the reason.
+    /// Whether a connection was refused or reset, or a server has reported an error of its own, whatever the reason.
     pub has_resets: bool,
     /// Whether one to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
+    /// When a server has reported an error of its own that a fault may have caused.
+    pub(super) server_errors: Vec<Duration>,
 }
 
 /// What the network has done while one test case ran.
@@ -102,6 +104,19 @@ impl Timeline {
         if let Some(sample) = self.samples.iter_mut().rfind(|it| it.requests > 0 && it.time.start <= end) {
             sample.harm = Some(Box::new(Harm::Reset));
         }
+    }
+
+    /// The same for the last request to this node, which has just answered with an error of its own.
+    pub(super) fn turn_away(&mut self, node: usize) {
+        let request = self.samples.iter_mut().rfind(|it| it.node == node && it.requests > 0);
+        request.into_iter().for_each(|it| _ = it.harm.get_or_insert_with(|| Box::new(Harm::Reset)));
+        self.server_errors.extend(self.samples.last().map(|it| it.time.end));
+    }
+
+    /// Whether a server has reported an error of its own to a case with these times.
+    pub fn has_server_error(&self, span: Option<&Range<Duration>>) -> bool {
+        let time = span.and_then(|it| self.within(it)).unwrap_or(Duration::ZERO..Duration::MAX);
+        self.server_errors.iter().any(|it| time.contains(it))
     }
 
     /// The bytes of its requests before a time of the wall clock.

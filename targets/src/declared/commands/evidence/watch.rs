@@ -24,6 +24,8 @@ struct Peer {
     kills: u64,
     /// Whether the execution has used it since it was last killed.
     is_used: bool,
+    /// Whether all its latest data belongs to replies that report an outage behind it.
+    is_turning_away: bool,
 }
 
 pub(in crate::declared::commands) struct Watcher<'a> {
@@ -31,7 +33,7 @@ pub(in crate::declared::commands) struct Watcher<'a> {
     links: TestLinks<'a>,
     peers: Vec<Peer>,
     begun: Instant,
-    /// Whether this command also gets resets without any fault.
+    /// Whether this command also gets resets, or errors of a server, without any fault.
     has_usual_resets: bool,
     requests: u64,
     timeline: Timeline,
@@ -39,8 +41,13 @@ pub(in crate::declared::commands) struct Watcher<'a> {
 
 impl<'a> Watcher<'a> {
     pub fn new(on: &'a Deployment, links: TestLinks<'a>, host: &dyn Node, has_usual_resets: bool) -> Self {
-        let peer =
-            |&node: &usize| Peer { node, reading: links.read(node), kills: on.kills(node), is_used: false };
+        let peer = |&node: &usize| Peer {
+            node,
+            reading: links.read(node),
+            kills: on.kills(node),
+            is_used: false,
+            is_turning_away: false,
+        };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64;
         let offset = host.clock().map_or(0, |clock| clock.read().offset_nanos);
         let timeline = Timeline {
@@ -53,7 +60,7 @@ impl<'a> Watcher<'a> {
     }
 
     /// What faults have done to the connections to a node since the last look.
-    fn harm(&self, Peer { node, reading: old, kills, is_used }: &Peer, new: LinkReading) -> Option<Harm> {
+    fn harm(&self, Peer { node, reading: old, kills, is_used, .. }: &Peer, new: LinkReading) -> Option<Harm> {
         let (has_fault, has_traffic) = (self.on.signals.has_fault(), new != *old);
         let (is_held, was_killed) = (has_fault && !self.on.is_free(*node), self.on.kills(*node) != *kills);
         let is_hindered = new.hindered > old.hindered;
@@ -89,7 +96,7 @@ impl<'a> Watcher<'a> {
         let (time, mut has_traffic) = (self.timeline.length..self.begun.elapsed(), false);
         for (at, new) in readings.into_iter().enumerate() {
             let harm = self.harm(&self.peers[at], new).map(Box::new);
-            let Peer { node, reading, kills, is_used } = &mut self.peers[at];
+            let Peer { node, reading, kills, is_used, is_turning_away } = &mut self.peers[at];
             let old = std::mem::replace(reading, new);
             let (requests, has_answer) = (new.requests - old.requests, new.answers > old.answers);
             let is_alive =
@@ -99,15 +106,25 @@ impl<'a> Watcher<'a> {
             *is_used = is_alive && (*is_used || requests > 0 || has_answer);
             has_traffic |= new != old;
             self.requests += requests;
-            self.timeline.has_resets |= new.resets > old.resets;
+            let (now, then) = (new.statuses, old.statuses);
+            let has_server_error = now.outages > then.outages || now.errors > then.errors;
+            self.timeline.has_resets |= new.resets > old.resets || has_server_error;
+            let is_of_fault = has_server_error
+                && self.on.was_harmed()
+                && (self.on.signals.has_fault() || !self.has_usual_resets);
+            *is_turning_away =
+                now.others == then.others && (*is_turning_away || is_of_fault && now.outages > then.outages);
             if new != old || harm.is_some() {
                 self.timeline.samples.push(Sample {
                     time: time.clone(),
                     node: *node,
                     requests,
-                    has_answer,
+                    has_answer: has_answer && !*is_turning_away,
                     harm,
                 });
+            }
+            if is_of_fault {
+                self.timeline.turn_away(*node);
             }
         }
         self.timeline.length = time.end;

@@ -44,6 +44,22 @@ fn apart_in_java(case: &Case) -> Option<Vec<Case>> {
     (Sign::of(&clean_up) == Sign::Outage).then(|| apart(Case { messages: own, ..case.clone() }, clean_up))
 }
 
+/// The same for a traceback of Python that no reporter has seen. It does not tell a `finally` from an `except`, so the first error
+/// may have been harmless. The classes of libraries have a module, and are as likely to be about the outage.
+fn apart_in_python(case: &Case) -> Option<Vec<Case>> {
+    let is_own_error = |message: &str| {
+        let class = message.split_once(':').map_or(message, |(class, _)| class);
+        let is_of_a_socket = ["OSError", "BlockingIOError", "Exception"].contains(&class);
+        class.chars().all(char::is_alphanumeric) && !is_of_a_socket && shown_by(message, None) == Sign::Error
+    };
+    let is_replaced =
+        |pair: &[String]| pair[1].starts_with("During handling of the above") && is_own_error(&pair[0]);
+    let at = case.messages.windows(2).position(is_replaced)?;
+    let failure = Case { messages: vec![case.messages[at].clone()], ..case.clone() };
+    (Sign::of(case) == Sign::Outage)
+        .then(|| apart(failure, Case::failed("", case.messages[at + 2..].to_vec())))
+}
+
 /// The first line of each message of a test in Go, and what tells it from others: its place and its first word. All
 /// messages of a helper have the place of its caller.
 fn origins(output: &str) -> impl Iterator<Item = (&str, String)> {
@@ -63,7 +79,7 @@ fn apart_in_go(case: &Case) -> Option<Vec<Case>> {
     (Sign::of(case) == Sign::Outage).then(|| apart(failure, Case::failed("", outages)))
 }
 
-/// Remembers what tests in Go have logged when they passed. Without a reporter, or before Go 1.27, `t.Log` and `t.Fatal` look alike.
+/// Remembers what tests in Go have logged when they passed. Before Go 1.27 `t.Log` and `t.Fatal` look alike, and `t.Fail` always needs a log.
 #[derive(Debug, Default)]
 pub(in crate::declared::commands) struct CleanUps {
     logs: BTreeSet<String>,
@@ -72,16 +88,13 @@ pub(in crate::declared::commands) struct CleanUps {
 impl CleanUps {
     /// The cases, with one more for each clean-up whose outage is part of another failure's text.
     pub fn separate(&mut self, cases: Vec<Case>) -> Vec<Case> {
-        for case in cases.iter().filter(|it| it.state == State::Passed && it.errors.is_none()) {
+        for case in cases.iter().filter(|it| it.state == State::Passed) {
             let room = LOGS_MAX.saturating_sub(self.logs.len());
             self.logs.extend(origins(&case.output).map(|(_, origin)| origin).take(room));
         }
         let parts = |case: Case| {
-            let parts = match case.errors {
-                Some(_) => apart_in_go(&case),
-                None => apart_in_java(&case).or_else(|| self.apart_by_usual_logs(&case)),
-            };
-            parts.unwrap_or(vec![case])
+            let parts = [apart_in_go, apart_in_java, apart_in_python].iter().find_map(|apart| apart(&case));
+            parts.or_else(|| self.apart_by_usual_logs(&case)).unwrap_or(vec![case])
         };
         cases.into_iter().flat_map(parts).collect()
     }
@@ -93,7 +106,9 @@ impl CleanUps {
         let is_unusual = origins(&case.output)
             .any(|(text, origin)| Some(text) == message.lines().next() && !self.logs.contains(&origin));
         // A test that polls logs its misses, and then gives up.
-        let has_waited = outages.first().is_some_and(|it| is_about_waiting(&it.replace("i/o timeout", "")));
+        let has_waited = outages.first().is_some_and(|it| {
+            is_about_waiting(&it.replace("i/o timeout", "").to_lowercase().replace("unavailable", ""))
+        });
         let failure = Case { messages: vec![message.clone()], ..case.clone() };
         (Sign::of(case) == Sign::Outage && case.output.contains("=== RUN ") && is_unusual && !has_waited)
             .then(|| apart(failure, Case::failed("", outages.to_vec())))
@@ -124,6 +139,24 @@ mod tests {
     }
 
     #[test]
+    fn an_outage_in_a_script_of_python_hides_no_error_of_its_own() {
+        let of = |first: &str| {
+            let trace = "Traceback (most recent call last):\n  File \"a.py\", line 3, in <module>\n";
+            let text = format!(
+                "{trace}{first}\n\nDuring handling of the above exception, another exception occurred:\n\n\
+                 {trace}ConnectionRefusedError: [Errno 111] Connection refused\n"
+            );
+            signs(CleanUps::default().separate(vec![Case::failed("", messages(&text))]))
+        };
+        for own in ["KeyError: 'order-7'", "Lost"] {
+            assert_eq!(of(own), [(Sign::Error, true), (Sign::Outage, false)], "{own}");
+        }
+        for other in ["TimeoutError: timed out", "_queue.Empty", "OSError: [Errno 9] Bad file descriptor"] {
+            assert_eq!(of(other), [(Sign::Outage, false)], "{other}");
+        }
+    }
+
+    #[test]
     fn only_a_marked_error_of_go_counts_before_an_outage() {
         let (gone, outage) = ("    a_test.go:7: the order is gone\n", "    a_test.go:5: deadline exceeded\n");
         let of = |errors: &[&str], has_ended: bool| {
@@ -138,6 +171,16 @@ mod tests {
         assert_eq!(of(&[gone, outage], true), [(Sign::Error, true), (Sign::Outage, false)]);
         assert_eq!(of(&[outage], true), [(Sign::Outage, false)]);
         assert_eq!(of(&[gone], false), [(Sign::Error, false)], "it hangs after its error");
+    }
+
+    #[test]
+    fn a_later_pass_of_a_repeated_test_hides_no_failure() {
+        let round =
+            |said: &str, result: &str| format!("=== RUN   TestKept\n{said}--- {result}: TestKept (1.00s)\n");
+        let text = round("    a_test.go:7: got 1, want 2\n", "FAIL") + &round("", "PASS");
+        let states =
+            Vec::from_iter(read(text.as_bytes(), b"").0.iter().map(|it| (it.state, it.messages.len())));
+        assert_eq!(states, [(State::FAILED, 1), (State::Passed, 0)]);
     }
 
     #[test]

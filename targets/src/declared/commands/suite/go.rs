@@ -24,6 +24,8 @@ struct Event {
 struct Package {
     /// The result and the output of each test.
     tests: BTreeMap<String, (Option<State>, String)>,
+    /// The failures of tests that have then run again, as with `-count`.
+    earlier: Vec<Case>,
     /// What belongs to no test.
     loose: String,
 }
@@ -34,13 +36,25 @@ impl Package {
             .push_str(text);
     }
 
+    /// A test begins, perhaps not for the first time.
+    fn begin(&mut self, test: &str) {
+        if self.tests.get(test).is_some_and(|(state, _)| state.is_some()) {
+            let is_its = |name: &String, _: &mut _| {
+                name.strip_prefix(test).is_some_and(|it| it.is_empty() || it.starts_with('/'))
+            };
+            let tests = self.tests.extract_if(.., is_its).collect();
+            let cases = Package { tests, ..Package::default() }.cases(None);
+            self.earlier.extend(cases.into_iter().filter(|it| it.state == State::FAILED));
+        }
+    }
+
     fn end(&mut self, test: &str, state: State) {
         self.tests.entry(test.to_owned()).or_default().0 = Some(state);
     }
 
     /// Its cases. A failure that no test explains, such as a timeout, is one under the name `failed_as`.
     fn cases(self, failed_as: Option<&str>) -> Vec<Case> {
-        let (mut cases, mut unfinished) = (Vec::new(), String::new());
+        let (mut cases, mut unfinished) = (self.earlier, String::new());
         for (name, (state, output)) in &self.tests {
             let prefix = format!("{name}/");
             let subtests =
@@ -143,6 +157,7 @@ pub(super) fn read_events(text: &str) -> (Vec<Case>, String, String) {
         readable.push_str(&output);
         let running = packages.entry(package.clone()).or_default();
         match (&*action, test.as_deref()) {
+            ("run", Some(test)) => running.begin(test),
             ("output", test) => running.print(test, &output),
             ("pass", Some(test)) => running.end(test, State::Passed),
             ("skip", Some(test)) => running.end(test, State::Skipped),
@@ -170,6 +185,7 @@ pub(super) fn read(lines: &[&str]) -> Vec<Case> {
         });
         if let Some(name) = SWITCHES.iter().find_map(|start| line.strip_prefix(start)) {
             current = Some(name.trim()).filter(|name| !name.is_empty());
+            current.iter().filter(|_| line.starts_with(SWITCHES[0])).for_each(|name| package.begin(name));
         } else if let Some((name, state)) = result {
             package.end(name, state);
             current = Some(name);

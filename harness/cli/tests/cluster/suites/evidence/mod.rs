@@ -7,8 +7,13 @@ const KILL: &str = "time_limit: 3s\nschedule: {at: 500ms, for: 1s, fault: kill}"
 /// Runs a class of `test_list.py` against a server with this bug. `keys` go under `test`.
 #[track_caller]
 fn run(provider: &str, [class, bug, keys]: [&str; 3], faults: &str, code: i32, texts: &[&str]) -> String {
+    // A name in lower case is a function, which runs as a script.
+    let arguments = match class.starts_with(char::is_lowercase) {
+        true => format!("-c, 'import test_list; test_list.{class}()'"),
+        false => format!("-m, unittest, test_list.{class}"),
+    };
     let target = format!(
-        "name: t\ntest: {{workload: {{suite: [{PYTHON}, -m, unittest, test_list.{class}]}}, pause: 200ms, {keys}}}\n\
+        "name: t\ntest: {{workload: {{suite: [{PYTHON}, {arguments}]}}, pause: 200ms, {keys}}}\n\
          roles:\n  db:\n    command: [{PYTHON}, -S, '{{dir}}/server.py', {bug}]\n    ports: {{a: 7000}}\n    \
          publish: {{a: 7777}}\n    ready: {{port: a}}\n"
     );
@@ -68,11 +73,43 @@ pub fn lost_data_never_passes() {
 
 pub fn a_clean_up_hides_no_failure() {
     let kills = "time_limit: 5s\nschedule:\n  - {at: 500ms, for: 200ms, fault: kill}\n  - {at: 3s, for: 1s, fault: kill}";
-    for (class, failure) in
-        [("CannotCleanUp", "0 not greater than 0"), ("CannotCleanUpAfterLookUp", "KeyError")]
-    {
+    for (class, failure) in [
+        ("CannotCleanUp", "0 not greater than 0"),
+        ("CannotCleanUpAfterLookUp", "KeyError"),
+        ("look_up", "KeyError"),
+    ] {
         run("simulated", [class, "forgets", ""], kills, 2, &[failure]);
         run("simulated", [class, "none", ""], kills, 0, &[]);
+    }
+}
+
+/// The messages do not show the status, so only the traffic tells of the outage behind the front.
+pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
+    for (class, status, bug, code, text) in [
+        ("AsksAFront", 503, "none", 0, "around outages"),
+        ("AsksAFront", 500, "none", 2, "a status from 500 on"),
+        ("RetriesAtAFront", 503, "forgets", 1, "with a wrong answer"),
+        ("RetriesAtAFront", 503, "none", 0, ""),
+    ] {
+        let role = |port, file: &str, argument: &str| {
+            format!(
+                "{{command: [{PYTHON}, -S, '{{dir}}/{file}', '{argument}'], ports: {{a: {port}}}, ready: {{port: a}}}}"
+            )
+        };
+        let target = format!(
+            "name: t\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.{class}], pause: 200ms}}\nroles: {{db: {}, app: {}}}",
+            role(7000, "server.py", bug),
+            role(8000, "front.py", &status.to_string()),
+        );
+        let project = Project::new(&[
+            ("target.yaml", &target),
+            ("server.py", include_str!("server.py")),
+            ("front.py", include_str!("front.py")),
+            ("test_list.py", include_str!("test_list.py")),
+        ]);
+        let keys =
+            "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 2s, fault: kill, on: db}";
+        expect(&mut project.campaign(provider, keys), code, &[text]);
     }
 }
 

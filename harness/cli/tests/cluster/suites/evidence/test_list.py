@@ -104,6 +104,10 @@ class CannotCleanUpAfterLookUp(CannotCleanUp):
         return dict.fromkeys(range(length))[0]
 
 
+def look_up():
+    CannotCleanUpAfterLookUp().test_keeps()
+
+
 class Hangs(unittest.TestCase):
     def test_1_keeps(self):
         ask(item())
@@ -160,3 +164,29 @@ class IsDecorated(ForgetsToAwait):
     @timed
     async def test_keeps(self):
         await self.check()
+
+
+def get(request):
+    with socket.create_connection(("app", 8000), 5) as peer, peer.makefile() as reply:
+        peer.sendall(f"GET /{request} HTTP/1.0\r\n\r\n".encode())
+        words = reply.read().split()
+    return int(words[-1]) if words[1:2] == ["200"] else None
+
+
+class AsksAFront(unittest.TestCase):
+    def test_adds(self):
+        self.assertTrue(get(item()))
+
+
+class RetriesAtAFront(unittest.TestCase):
+    def patiently(self, request):
+        while True:
+            with contextlib.suppress(OSError):
+                if (length := get(request)) is not None:
+                    return length
+            time.sleep(0.1)
+
+    def test_keeps(self):
+        length = self.patiently(item())
+        time.sleep(1.5)
+        self.assertEqual(self.patiently("?"), length)

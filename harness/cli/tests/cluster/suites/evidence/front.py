@@ -1,0 +1,19 @@
+"""Passes the path of each request of HTTP on to `server.py`. The argument is its status while that is away."""
+
+import contextlib
+import socket
+import sys
+
+listener = socket.create_server(("", 8000))
+while True:
+    with listener.accept()[0] as peer, contextlib.suppress(OSError, IndexError):
+        request, length = peer.recv(999).split()[1][1:], b""
+        with (
+            contextlib.suppress(OSError),
+            socket.create_connection(("db", 7000), 1) as database,
+        ):
+            database.sendall(request)
+            length = database.recv(99)
+        status = b"200" if length else sys.argv[1].encode()
+        peer.sendall(b"HTTP/1.0 %s -\r\n\r\n" % status)
+        peer.sendall(length or b"no database")

@@ -1,0 +1,24 @@
+"""A suite for `service.py` whose messages do not show the status of a reply."""
+
+import http.client
+import json
+import secrets
+import unittest
+
+
+def post(path: str) -> tuple[bool, bytes]:
+    app = http.client.HTTPConnection("app", 7000, timeout=2)
+    app.request("POST", path)
+    reply = app.getresponse()
+    return reply.status == 200, reply.read()
+
+
+class Orders(unittest.TestCase):
+    def test_an_order_is_booked_once(self) -> None:
+        order = secrets.randbits(48)
+        is_ok, _ = post(f"/orders/{order}")
+        self.assertTrue(is_ok)
+        is_ok, books = post("/books")
+        if not is_ok:
+            raise ConnectionError("the books are unavailable")
+        self.assertEqual(json.loads(books).count(order), 1)

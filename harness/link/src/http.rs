@@ -1,0 +1,69 @@
+//! Recognizes the replies of HTTP/1 by the first bytes of a segment, so that a server's outage is seen even if a test does not print it.
+
+/// So many bytes of a segment have its status.
+pub const HEAD: usize = 12;
+
+/// What one directed link has carried. All zero is nothing.
+#[repr(C)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Statuses {
+    /// Replies with 502, 503 or 504, by which a server says that it cannot reach what is behind it.
+    pub outages: u64,
+    /// Replies with 500, which may mean the same.
+    pub errors: u64,
+    /// Segments with data that belong to none of the `outages`.
+    pub others: u64,
+    /// The ports of the last outage, whose body may come in further segments.
+    ports: [u16; 2],
+}
+
+impl Statuses {
+    /// Nothing so far.
+    pub const NONE: Statuses = Statuses::of([0; 3]);
+
+    /// The reverse of [`Statuses::numbers`].
+    pub const fn of([outages, errors, others]: [u64; 3]) -> Statuses {
+        Statuses { outages, errors, others, ports: [0; 2] }
+    }
+
+    /// The counts, as the result of a system call.
+    pub fn numbers(&self) -> [u64; 3] {
+        [self.outages, self.errors, self.others]
+    }
+
+    /// Counts a segment between these ports that begins with `head`.
+    pub fn add(&mut self, ports: [u16; 2], head: &[u8]) {
+        match head {
+            [] => {}
+            [b'H', b'T', b'T', b'P', b'/', b'1', b'.', _, b' ', status @ ..] => {
+                let is_outage = matches!(status, [b'5', b'0', b'2'..=b'4', ..]);
+                self.ports = if is_outage { ports } else { [0; 2] };
+                self.outages += u64::from(is_outage);
+                self.errors += u64::from(matches!(status, [b'5', b'0', b'0', ..]));
+                self.others += u64::from(!is_outage);
+            }
+            _ => self.others += u64::from(ports != self.ports),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_body_of_an_outage_is_no_answer_but_data_of_another_connection_is() {
+        let mut seen = Statuses::NONE;
+        for (port, head, expected) in [
+            (1, "HTTP/1.1 503 Service Unavailable", [1, 0, 0]),
+            (1, "try later", [1, 0, 0]),
+            (2, "+OK", [1, 0, 1]),
+            (1, "HTTP/1.0 500", [1, 1, 2]),
+            (1, "HTTP 503", [1, 1, 3]),
+            (1, "", [1, 1, 3]),
+        ] {
+            seen.add([80, port], head.as_bytes());
+            assert_eq!(seen.numbers(), expected, "{head}");
+        }
+    }
+}

@@ -49,8 +49,8 @@ const RESET_WITHIN: Duration = Duration::from_millis(500);
 /// How long after a fault a client that works may still meet a connection that it has broken.
 const POOLS_RENEWED: Duration = Duration::from_secs(5);
 const REDRAWS_MAX: i64 = 200;
-/// How many new seeds a worker tries to get operations on keys that recur, and on keys that seem stuck.
-const DRAWS_FOR_KEYS: (u32, u32) = (300, 5000);
+/// After so many new seeds in a row that give none of its keys, a worker gives them up. The second is for keys that seem stuck.
+const MISSES_MAX: (u32, u32) = (500, 5000);
 
 /// The row of an operation that was not sent.
 #[doc(hidden)]
@@ -420,20 +420,25 @@ impl Task {
         let mut missing = own.clone();
         // A write gets another seed, because the test may rely on each value being sent once.
         let mut seeds = own.iter().filter(|it| it.op.read_only).map(|it| it.draw.seed);
-        let (mut rng, mut draws) = (self.stage.seed.key(worker.id as u64, worker.index), 0..DRAWS_FOR_KEYS.1);
-        loop {
-            // Other seeds give only a key that recurs.
-            let is_worth = |nth: &u32| {
-                missing.iter().any(|it| it.seems_stuck() || it.count > 1 && *nth < DRAWS_FOR_KEYS.0)
+        let (mut rng, mut misses) = (self.stage.seed.key(worker.id as u64, worker.index), 0);
+        while !missing.is_empty() {
+            let seed = match seeds.next() {
+                Some(seed) => seed,
+                None if misses < MISSES_MAX.0
+                    || misses < MISSES_MAX.1 && missing.iter().any(|it| it.seems_stuck()) =>
+                {
+                    misses += 1;
+                    (rng.next() >> 12) as i64
+                }
+                None => break,
             };
-            let fresh = || draws.next().filter(is_worth).map(|_| (rng.next() >> 12) as i64);
-            let Some(seed) = seeds.next().or_else(fresh) else { break };
             if self.stage.stop.is_stopped() || clock.now() >= self.until {
                 return;
             }
             let Some(op) = self.generated(seed, worker.id, worker.index).await else { return };
             if let Some(at) = missing.iter().position(|it| it.is_like(&op)) {
                 missing.swap_remove(at);
+                misses = 0;
                 let draw = Draw { worker: worker.id, seed, is_repeat: true };
                 self.send(worker, &op, Some(draw), clock.now()).await;
             }

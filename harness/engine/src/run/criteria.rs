@@ -156,8 +156,9 @@ impl RecoveryCriteria {
             if is_silent && state.all_met.is_some() {
                 state.silences.add_after_probes(&op.f, attempt, has_timed_out);
             }
-            let reply = match is_ok || may_be_refused {
+            let reply = match is_ok {
                 true => Reply::Answer,
+                false if may_be_refused => Reply::Refusal,
                 false if has_timed_out => Reply::Timeout,
                 false if is_silent || names_a_failing_server(error) => Reply::Outage,
                 false => Reply::Refusal,

@@ -20,7 +20,7 @@ use crate::scheduler::Load;
 /// The most keys that are remembered. Beyond that, a quarter of them is dropped: the least suspicious, and of those the oldest.
 const KEYS_MAX: usize = 4000;
 
-/// A node, a function and a key. A read also has its value, which may name what it reads.
+/// A node, a function and a key. A read without a key has its value, which may name what it reads.
 type Subject = (usize, Arc<str>, Value, Value);
 
 /// How a client program has drawn an operation.
@@ -80,19 +80,24 @@ pub(super) struct StuckKeys {
     failures: u64,
     /// The owed keys for which there was no room.
     dropped: usize,
-    /// Keys that seemed stuck, and that the workload did not draw again.
+    /// The owed keys that the workload did not draw again.
     undrawn: Vec<Unanswered>,
     /// The errors of each function between the start and the first fault. A library may raise one for a missing key.
     usual: BTreeMap<Arc<str>, Odds>,
 }
 
 fn subject(op: &Operation, node: usize) -> Subject {
-    (node, op.f.clone(), op.key.clone(), if op.read_only { op.value.clone() } else { Value::Nil })
+    (
+        node,
+        op.f.clone(),
+        op.key.clone(),
+        if op.read_only && op.key.is_nil() { op.value.clone() } else { Value::Nil },
+    )
 }
 
 impl StuckKeys {
     pub fn give_up(&mut self, key: &Unanswered) {
-        self.undrawn.extend(key.seems_stuck().then(|| key.clone()));
+        self.undrawn.push(key.clone());
         self.remove(&key.op, key.node);
     }
 
@@ -207,11 +212,16 @@ impl ActiveRun<'_> {
     /// Names the keys that are still `refused`, and those that were not tried again.
     fn warn_of_keys(&self, refused: &[Unanswered]) {
         let (dropped, undrawn) = self.deployment.criteria.with_keys(|it| (it.dropped, it.undrawn.clone()));
-        for (_, what) in self.describe_keys(refused, "is still refused after healing") {
-            self.note("warning", what);
+        for keys in by_function(refused) {
+            self.note("warning", self.describe_keys(&keys, "is still refused after healing"));
         }
-        for (_, what) in self.describe_keys(&undrawn, "got no answer and was not drawn again") {
-            self.note("warning", format!("{UNTESTED}the recovery of a key, because {what}"));
+        for keys in by_function(&undrawn) {
+            let text = format!(
+                "{UNTESTED}whether {} is answered again, because the workload did not draw that key any more (its last error: {})",
+                name(&keys),
+                keys[0].error
+            );
+            self.note("warning", text);
         }
         if dropped > 0 {
             let text = format!(
@@ -223,31 +233,40 @@ impl ActiveRun<'_> {
 
     /// Leaves the recovery undecided, with a cause for each function. `seconds` have passed since healing.
     pub(super) fn note_stuck_keys(&self, stuck: &[Unanswered], seconds: f64) -> Recovery {
-        for (f, why) in
-            self.describe_keys(stuck, &format!("still gets no answer {seconds:.0} s after healing"))
-        {
-            self.note_undecided(Some(&format!("{UNSTEADY}/{f}")), why);
+        for keys in by_function(stuck) {
+            let why =
+                self.describe_keys(&keys, &format!("still gets no answer {seconds:.0} s after healing"));
+            self.note_undecided(Some(&format!("{UNSTEADY}/{}", keys[0].op.f)), why);
         }
         Recovery::Partial
     }
 
-    /// A sentence for each function, which says that its keys have this `symptom`.
-    fn describe_keys<'a>(&self, keys: &'a [Unanswered], symptom: &str) -> Vec<(&'a str, String)> {
-        let mut by_function = BTreeMap::<&str, Vec<&Unanswered>>::new();
-        keys.iter().for_each(|it| by_function.entry(&it.op.f).or_default().push(it));
-        let describe = |(f, keys): (&'a str, Vec<&Unanswered>)| {
-            let Unanswered { op, node, error, count, .. } = keys[0];
-            let key = if op.key == Value::Nil { &op.value } else { &op.key };
-            let more = if keys.len() > 1 { format!(" and {} more", keys.len() - 1) } else { String::new() };
-            let text = format!(
-                "`{f}` of {key}{more} {symptom}, although other keys are served ({count} attempts on {}; the last: {error}); \
-                 if that is a right answer, return it as a result",
-                self.deployment.name(*node)
-            );
-            (f, text)
-        };
-        by_function.into_iter().map(describe).collect()
+    /// Says that these keys of one function have this `symptom`.
+    fn describe_keys(&self, keys: &[&Unanswered], symptom: &str) -> String {
+        let Unanswered { node, error, count, .. } = keys[0];
+        format!(
+            "{} {symptom}, although other keys are served ({count} attempts on {}; the last: {error}); if that is a right \
+             answer, return it as a result",
+            name(keys),
+            self.deployment.name(*node)
+        )
     }
+}
+
+/// Within each function, the key that has failed most often is first.
+fn by_function(keys: &[Unanswered]) -> impl Iterator<Item = Vec<&Unanswered>> {
+    let (mut keys, mut all) = (Vec::from_iter(keys), BTreeMap::<&str, Vec<&Unanswered>>::new());
+    keys.sort_by_key(|it| std::cmp::Reverse((it.is_alone, it.count)));
+    keys.into_iter().for_each(|it| all.entry(&it.op.f).or_default().push(it));
+    all.into_values()
+}
+
+/// Such as “`get` of 7 and 2 more”.
+fn name(keys: &[&Unanswered]) -> String {
+    let op = &keys[0].op;
+    let key = if op.key.is_nil() { &op.value } else { &op.key };
+    let more = if keys.len() > 1 { format!(" and {} more", keys.len() - 1) } else { String::new() };
+    format!("`{}` of {key}{more}", op.f)
 }
 
 #[cfg(test)]

@@ -66,7 +66,10 @@ class Listener:
             error = details[0][1]
             with suppress(Exception):
                 output = "".join(traceback.format_exception(*details[0]))
-        name = re.sub(r" at 0x\w+", "", test.id()).replace("__main__", self.script)
+        # A test may keep a value of its own in `self.id`.
+        name = re.sub(r" at 0x\w+", "", type(test).id(test)).replace(
+            "__main__", self.script
+        )
         count = self.names[name] = self.names.get(name, 0) + 1
         if count > 1:
             name += f" #{count}"

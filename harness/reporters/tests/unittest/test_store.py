@@ -26,6 +26,7 @@ class Store(unittest.TestCase):
         pass
 
     def test_asserts(self):
+        self.id = 7
         assert len("a") == 2
 
     def test_connects(self):

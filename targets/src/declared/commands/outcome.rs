@@ -121,7 +121,12 @@ impl Reader {
                 Some(it) => {
                     let mut seen = it.exposure(case.span.as_ref());
                     seen.ends_broken &= !case.was_replaced;
-                    weigh(Sign::of(case), seen, may_have_leftovers)
+                    let is_about_status = seen.ends_turned_away && suite::names_gateway_status(case);
+                    weigh(
+                        if is_about_status { Sign::Outage } else { Sign::of(case) },
+                        seen,
+                        may_have_leftovers,
+                    )
                 }
                 None => Some(Sign::of(case).cause()),
             });

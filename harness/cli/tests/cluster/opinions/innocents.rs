@@ -37,6 +37,8 @@ pub fn a_replica_may_wait_for_tcp(provider: &str) {
     let (mut target, mut campaign) = (target, campaign);
     target["test"] = json!({
         "workload": "/usr/bin/python3 -S replica.py add",
+        // The retransmissions count from the first addition after the cut. After a late one, TCP would retry just at the healing.
+        "pause": "100ms",
         "finally": "sleep 2; /usr/bin/python3 -S replica.py audit",
     });
     target.as_object_mut().expect("a map").retain(|key, _| ["name", "roles", "test"].contains(&&**key));

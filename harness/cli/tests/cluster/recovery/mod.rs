@@ -164,7 +164,7 @@ const CASES: [Case; 20] = [
         habit: "sessions",
         step: "{at: 1s, fault: kill, on: db, for: 2s}",
         code: 0,
-        words: "recovered",
+        words: "did not draw that key any more",
     },
     Case {
         name: "doubts_a_row_that_stays_locked",

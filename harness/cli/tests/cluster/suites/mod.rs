@@ -78,7 +78,8 @@ pub fn tests() -> Vec<Test> {
         .nightly(),
         Test::new("an_outage_behind_a_server_convicts_nobody_in_a_simulation", || {
             evidence::an_outage_behind_a_server_convicts_nobody("simulated")
-        }),
+        })
+        .nightly(),
         clusters("an_outage_behind_a_server_convicts_nobody_on_local", || {
             evidence::an_outage_behind_a_server_convicts_nobody("local")
         })

@@ -16,6 +16,7 @@ const SIOCGIFHWADDR: u32 = 0x8927;
 const SIOCGIFINDEX: u32 = 0x8933;
 const SIOCGIFTXQLEN: u32 = 0x8942;
 const SIOCETHTOOL: u32 = 0x8946;
+const SIOCGARP: u32 = 0x8954;
 const SIOCGIFMAP: u32 = 0x8970;
 /// The size of an `ifreq`, which begins with 16 bytes for the name.
 const REQUEST: u64 = 40;
@@ -72,6 +73,7 @@ impl Kernel {
             SIOCGIFTXQLEN => &[1000],
             SIOCGIFMAP => &[0; 6],
             SIOCETHTOOL => return self.harmless(nr::IOCTL, "SIOCETHTOOL"),
+            SIOCGARP => return self.harmless(nr::IOCTL, "SIOCGARP"),
             _ => return self.unsupported_value(nr::IOCTL, "on a socket, request", request.into()),
         };
         if known.is_none() {

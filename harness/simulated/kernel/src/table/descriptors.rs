@@ -15,6 +15,7 @@ pub(super) const ROWS: &[Rows] = &[
     unsupported(&[FCNTL]).flag("locks, leases, F_SETSIG and F_SETOWN_EX on a socket or pipe"),
     harmless(&[FCNTL], EPERM, "as with a lower `pipe-max-size`").flag("F_SETPIPE_SZ above 256 KiB"),
     harmless(&[IOCTL], EOPNOTSUPP, "as on an interface without a driver for it").flag("SIOCETHTOOL"),
+    harmless(&[IOCTL], ENXIO, "as for a peer behind a router").flag("SIOCGARP"),
     unsupported(&[IOCTL]).flag("requests that change interfaces or routes"),
 
     linux(&[PIPE, PIPE2, SENDFILE, SPLICE, TEE, VMSPLICE]),

@@ -147,7 +147,11 @@ impl<'a> Lab<'a> {
         let has_unseen_write = doubt.earlier.iter().any(Step::may_lack_reply)
             || doubt.earlier.len() == EARLIER_MAX
             || doubt.own.may_lack_reply() && doubt.own.outages_before(case).next().is_some();
-        Sign::of(case) == Sign::Assertion && (!seen.is_broken || has_class || is_exact) && !has_unseen_write
+        // A repetition refuses the connection instead, which a test may ride out although it asserts on that status.
+        !seen.ends_turned_away
+            && Sign::of(case) == Sign::Assertion
+            && (!seen.is_broken || has_class || is_exact)
+            && !has_unseen_write
     }
 
     pub async fn examine(&mut self, doubt: &Doubt, case: &Case) -> Result<Finding, Error> {
@@ -188,9 +192,9 @@ impl<'a> Lab<'a> {
             self.convicted.push(case.clone());
             return Ok(Finding::Decided(Cause::WrongAnswer));
         }
-        Ok(Finding::Open(match doubt.own.has_server_error(case) {
+        Ok(Finding::Open(match doubt.own.exposure(case).ends_turned_away {
             true => {
-                "a server had answered it with a status from 500 on; if it checks for that, let its message show the status"
+                "its last request got a status from 500 on; if it checks for that, let its message show the status"
             }
             false => "an outage preceded it, but was not shown to be its cause",
         }))

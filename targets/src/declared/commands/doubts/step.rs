@@ -40,10 +40,6 @@ impl Step {
         self.timeline.exposure(case.span.as_ref())
     }
 
-    pub fn has_server_error(&self, case: &Case) -> bool {
-        self.timeline.has_server_error(case.span.as_ref())
-    }
-
     pub fn may_lack_reply(&self) -> bool {
         self.timeline.may_lack_reply
     }

@@ -47,7 +47,9 @@ impl Outage {
 
     fn policies(&self) -> [LinkPolicy; 2] {
         match self.harm {
-            Harm::Reset => [LinkPolicy { reset: true, ..LinkPolicy::default() }, LinkPolicy::default()],
+            Harm::Reset | Harm::TurnedAway => {
+                [LinkPolicy { reset: true, ..LinkPolicy::default() }, LinkPolicy::default()]
+            }
             Harm::Silence => [LinkPolicy::cut(), LinkPolicy::default()],
             Harm::Slow(policies) => policies,
         }

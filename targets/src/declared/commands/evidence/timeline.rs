@@ -13,6 +13,8 @@ pub(super) enum Harm {
     Reset,
     /// Their packets were dropped, or the node was paused.
     Silence,
+    /// The node answered the request with an error of its own. Unlike a reset, that raises nothing in the test.
+    TurnedAway,
     /// Their packets were slowed by these policies, to the node and back.
     Slow([LinkPolicy; 2]),
 }
@@ -43,8 +45,6 @@ pub(in crate::declared::commands) struct Timeline {
     pub has_resets: bool,
     /// Whether one to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
-    /// When a server has reported an error of its own that a fault may have caused.
-    pub(super) server_errors: Vec<Duration>,
 }
 
 /// What the network has done while one test case ran.
@@ -58,6 +58,10 @@ pub(in crate::declared::commands) struct Exposure {
     pub ends_broken: bool,
     /// Whether that had happened earlier in the execution, which may still hold the dead connection.
     pub follows_break: bool,
+    /// Whether a server has answered its last request with an error of its own, which a fault may have caused.
+    pub ends_turned_away: bool,
+    /// Whether it has gone on after several such errors until it was served, and no fault has touched it otherwise.
+    pub has_insisted: bool,
 }
 
 impl Timeline {
@@ -78,12 +82,17 @@ impl Timeline {
         let is_last = |cut: &Sample| {
             during.iter().all(|it| !it.has_answer || it.node == cut.node && it.time.end < cut.time.end)
         };
+        let is_turned_away = |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway);
+        let ends_turned_away = during.iter().rfind(|it| it.requests > 0).is_some_and(is_turned_away);
+        let harmed = || during.iter().filter(|it| it.harm.is_some());
         Exposure {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
             is_broken: during.iter().any(|it| it.harm.is_some()),
             ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
             follows_break: before.iter().any(|it| it.harm.is_some()),
+            ends_turned_away,
+            has_insisted: !ends_turned_away && harmed().count() > 1 && harmed().all(is_turned_away),
         }
     }
 
@@ -106,17 +115,10 @@ impl Timeline {
         }
     }
 
-    /// The same for the last request to this node, which has just answered with an error of its own.
+    /// Notes that this node has just answered its last request with an error of its own.
     pub(super) fn turn_away(&mut self, node: usize) {
         let request = self.samples.iter_mut().rfind(|it| it.node == node && it.requests > 0);
-        request.into_iter().for_each(|it| _ = it.harm.get_or_insert_with(|| Box::new(Harm::Reset)));
-        self.server_errors.extend(self.samples.last().map(|it| it.time.end));
-    }
-
-    /// Whether a server has reported an error of its own to a case with these times.
-    pub fn has_server_error(&self, span: Option<&Range<Duration>>) -> bool {
-        let time = span.and_then(|it| self.within(it)).unwrap_or(Duration::ZERO..Duration::MAX);
-        self.server_errors.iter().any(|it| time.contains(it))
+        request.into_iter().for_each(|it| _ = it.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)));
     }
 
     /// The bytes of its requests before a time of the wall clock.

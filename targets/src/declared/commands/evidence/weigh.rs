@@ -37,7 +37,14 @@ mod tests {
             if ends_broken && !is_broken || (has_answer || is_broken) && !has_traffic {
                 continue;
             }
-            let seen = Exposure { has_traffic, has_answer, is_broken, ends_broken, follows_break };
+            let seen = Exposure {
+                has_traffic,
+                has_answer,
+                is_broken,
+                ends_broken,
+                follows_break,
+                ..Exposure::default()
+            };
             let is_calm = !is_broken && !follows_break && !leftovers && has_answer == has_traffic;
             for sign in [Sign::Assertion, Sign::Mixed, Sign::Error, Sign::Outage] {
                 let cause = weigh(sign, seen, leftovers);

@@ -113,6 +113,13 @@ const SUSPICIOUS: &str = "twice|duplicate|mismatch|wrong|inconsisten|corrupt|vio
 /// The HTTP statuses of a server that cannot reach what is behind it.
 const GATEWAY_STATUSES: [&str; 3] = ["502", "503", "504"];
 
+/// Whether each message of a failure has such a status, as `<Response [502]>.ok` does.
+pub(in crate::declared::commands) fn names_gateway_status(case: &Case) -> bool {
+    let names =
+        |it: &String| it.split(|c: char| !c.is_alphanumeric()).any(|word| GATEWAY_STATUSES.contains(&word));
+    !case.messages.is_empty() && case.messages.iter().all(names)
+}
+
 pub(super) fn is_about_waiting(message: &str) -> bool {
     let text = message.to_lowercase();
     NO_ANSWER.split('|').chain(WAITING.split('|')).any(|phrase| text.contains(phrase))

@@ -1,4 +1,4 @@
-"""Passes the path of each request of HTTP on to `server.py`. The argument is its status while that is away."""
+"""Passes the path of each request of HTTP on to `server.py`. The argument is its status while that is away, except for `static`."""
 
 import contextlib
 import socket
@@ -14,6 +14,6 @@ while True:
         ):
             database.sendall(request)
             length = database.recv(99)
-        status = b"200" if length else sys.argv[1].encode()
+        status = b"200" if length or request == b"static" else sys.argv[1].encode()
         peer.sendall(b"HTTP/1.0 %s -\r\n\r\n" % status)
-        peer.sendall(length or b"no database")
+        peer.sendall(length or b"-1")

@@ -88,6 +88,9 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
     for (class, status, bug, code, text) in [
         ("AsksAFront", 503, "none", 0, "around outages"),
         ("AsksAFront", 500, "none", 2, "a status from 500 on"),
+        ("AsksTwice", 503, "none", 0, "outage"),
+        ("Reconnects", 503, "none", 2, "a status from 500 on"),
+        ("IgnoresItsCleanUp", 503, "none", 2, "KeyError"),
         ("RetriesAtAFront", 503, "forgets", 1, "with a wrong answer"),
         ("RetriesAtAFront", 503, "none", 0, ""),
     ] {

@@ -178,13 +178,38 @@ class AsksAFront(unittest.TestCase):
         self.assertTrue(get(item()))
 
 
-class RetriesAtAFront(unittest.TestCase):
-    def patiently(self, request):
+class AsksTwice(unittest.TestCase):
+    def test_adds(self):
+        get("static")
+        self.assertTrue(get(item()), "<Response [503]>")
+
+
+class Reconnects(unittest.TestCase):
+    def get(self, request):
         while True:
             with contextlib.suppress(OSError):
-                if (length := get(request)) is not None:
-                    return length
+                return get(request)
             time.sleep(0.1)
+
+    def test_adds(self):
+        self.get("static")
+        self.assertTrue(self.get(item()))
+
+
+class IgnoresItsCleanUp(unittest.TestCase):
+    """The front's default for `static` is a wrong answer here."""
+
+    def test_looks_up(self):
+        length = get("static")
+        get("?")
+        return {0: None}[length]
+
+
+class RetriesAtAFront(unittest.TestCase):
+    def patiently(self, request):
+        while (length := get(request)) is None:
+            time.sleep(0.1)
+        return length
 
     def test_keeps(self):
         length = self.patiently(item())

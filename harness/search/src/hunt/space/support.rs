@@ -9,7 +9,7 @@ use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
 use squall_campaign::internal::descriptions;
 use squall_campaign::{Refused, Registry};
 use squall_cluster::{Capability, Provider};
-use squall_engine::described::{Group, OWN, OWN_FAULT, client_nodes, roles};
+use squall_engine::described::{Group, OWN, OWN_FAULT, UNTESTED, client_nodes, roles, tries_crash_states};
 use squall_engine::losses::{MayLose, PREFIX};
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
@@ -121,6 +121,15 @@ impl Support {
                      `squall list workloads` shows what each needs, and `--workload` chooses one"
                 ));
             }
+        }
+        let has_prefix = self.workloads.iter().any(|(it, _)| it.name == PREFIX);
+        let draws_faults = open.has("faults") && !tries_crash_states(&*target);
+        if let Some(fault) = MayLose::of(&*target).filter(|_| draws_faults && !has_prefix).map(MayLose::fault)
+        {
+            left_out.push(format!(
+                "{UNTESTED}`{fault}` of `{name}` and the faults that include it, because only the workload `prefix` knows which \
+                 losses `may_lose` allows; if your test knows that too, remove `may_lose`"
+            ));
         }
         if !open.has("options") && !self.declared.options.is_empty() {
             left_out.push(format!(

@@ -98,3 +98,12 @@ async fn a_blackout_leaves_time_for_a_slow_start() {
     let plans = requested(STORE, Scenario::Blackout, Hints { start: Some(8), ..Hints::default() }).await;
     assert!(!plans.is_empty() && plans.iter().all(|plan| plan.time_limit.as_secs() > 40));
 }
+
+#[tokio::test]
+async fn crashes_that_only_a_missing_workload_could_judge_are_named() {
+    for (supports, is_named) in [(STORE, false), ("", true)] {
+        let keys = format!("{SERVER}{supports}may_lose: {{within: 1s, by: kill}}");
+        let said = in_space(&keys, |space| Vec::from_iter(space.left_out.clone()).join("\n")).await;
+        assert_eq!(said.contains("`kill` of"), is_named, "{said}");
+    }
+}

@@ -72,6 +72,8 @@ pub(super) struct Behaviour {
     roles: BTreeMap<String, Role>,
     /// Timeouts in milliseconds, each with the number of nodes and runs that had it.
     timeouts: BTreeMap<u64, u64>,
+    /// Whether a run has had the scenario `timeouts`. A short hunt has only one, which must not be spent on a guess.
+    has_tried_timeouts: bool,
     /// The highest throughput of a run that has passed.
     throughput: f64,
     /// Whether no check waits for work that operations leave behind.
@@ -122,6 +124,7 @@ impl Behaviour {
 
     /// Counts a run when it begins, so that the one beside it gets another call.
     pub fn begin(&mut self, track: &Track) {
+        self.has_tried_timeouts |= track.scenario == Scenario::Timeouts;
         if let (Scenario::Inputs, Some(role)) = (track.scenario, self.roles.get_mut(&track.role)) {
             role.runs_of_inputs += 1;
         }
@@ -184,7 +187,7 @@ impl Behaviour {
             needed: self.needed,
             start: self.start.filter(|it| *it > 0 && track.scenario == Scenario::Blackout),
             restarts: self.is_costly().then_some(if track.is_brief { 1 } else { 2 }),
-            timeout: (!timeouts.is_empty() && !rng.chance(SHARE_OF_GUESSES))
+            timeout: (!timeouts.is_empty() && !(self.has_tried_timeouts && rng.chance(SHARE_OF_GUESSES)))
                 .then(|| *timeouts[rng.index(timeouts.len())].0),
             call: self.roles.get(&track.role).and_then(Role::next_input_call),
         }

@@ -12,12 +12,8 @@ from ._cleanup import AWAITED, fate, is_cleanup
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
 
-# The modules of the standard library that talk to other processes, or pass on the errors of code that does.
-_CONNECTED = frozenset(
-    "asyncio concurrent dbm ftplib http imaplib multiprocessing nntplib poplib selectors shelve smtplib "  # noqa: SIM905
-    "socket sqlite3 ssl subprocess telnetlib urllib xmlrpc".split()
-)
-# These have no frames.
+# The modules that decode a value, and `squall`, whose `Response` calls one. Native ones have only their exceptions.
+_PARSERS = ("json", "base64", "uuid", "ast", "tomllib", "_strptime", "squall")
 _NATIVE_PARSERS = ("_pickle", "_lzma", "binascii", "decimal", "zlib")
 
 #: `connected`: whether this thread's current attempt has made a connection already.
@@ -71,15 +67,10 @@ def _parsed_at(error: BaseException) -> TracebackType | None:
         module = str(trace.tb_frame.f_globals.get("__name__")).partition(".")[0]
         if is_own(file) and not _is_from_library(trace):
             call, is_pure = trace, trace.tb_next is not None
-        elif module != "squall" and (not _is_standard(file) or module in _CONNECTED):
+        elif module not in _PARSERS:
             is_pure = False
         trace = trace.tb_next
     return call if is_pure else None
-
-
-def _is_standard(file: str) -> bool:
-    folder = os.path.dirname(os.__file__) + os.sep
-    return file.startswith((folder, "<frozen ")) and not _is_package(file)
 
 
 def follows_driver_error(error: BaseException) -> bool:

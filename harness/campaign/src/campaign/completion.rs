@@ -229,7 +229,7 @@ mod tests {
 
     #[test]
     fn a_file_without_faults_is_told_unless_it_says_so() {
-        let scheduled = "schedule: {at: 1s, fault: kill}";
+        let scheduled = "schedule: {at: 1s, for: 1s, fault: kill}";
         for (keys, is_told) in
             [("", true), ("faults: none", false), ("faults: kill", false), (scheduled, false)]
         {

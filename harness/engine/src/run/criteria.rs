@@ -160,7 +160,7 @@ impl RecoveryCriteria {
                 true => Reply::Answer,
                 false if may_be_refused => Reply::Refusal,
                 false if has_timed_out => Reply::Timeout,
-                false if is_silent || names_a_failing_server(error) => Reply::Outage,
+                false if is_silent || names_a_failing_server(error, op) => Reply::Outage,
                 false => Reply::Refusal,
             };
             let has_served = match is_calm {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::operation::Operation;
+
 /// A series of failures is no chance if a working function would give it with at most this probability.
 const CHANCE_MAX: f64 = 1e-4;
 /// Nor is it if it is this long, unless the function has worked, and has had the same error without faults.
@@ -52,9 +54,11 @@ pub(super) fn names_a_refusal(error: &str) -> bool {
         || has_any(&["integrityerror", "constraint", "duplicate key", "duplicate entry"])
 }
 
-/// Whether an error has an HTTP status that blames the server.
-pub(super) fn names_a_failing_server(error: &str) -> bool {
-    words(error).iter().any(|it| ["500", "502", "503", "504"].contains(it))
+/// Whether an error has an HTTP status that blames the server. The same number in the operation is only its argument.
+pub(super) fn names_a_failing_server(error: &str, op: &Operation) -> bool {
+    let is_argument =
+        |status: &str| [&op.key, &op.value].iter().any(|it| words(&it.to_string()).contains(&status));
+    words(error).iter().any(|it| ["500", "502", "503", "504"].contains(it) && !is_argument(it))
 }
 
 impl Odds {
@@ -152,6 +156,13 @@ mod tests {
         for (status, is_refusal) in [(403, true), (409, true), (429, true), (408, false), (503, false)] {
             assert_eq!(names_a_refusal(&format!("HTTP Error {status}")), is_refusal, "{status}");
         }
+    }
+
+    #[test]
+    fn a_key_is_no_status() {
+        let op = Operation::read(&"get".into(), 503.into(), 15_020.into());
+        let names = |error| names_a_failing_server(error, &op);
+        assert_eq!(["seat 503 is taken", "502 for seat 503", "5030"].map(names), [false, true, false]);
     }
 
     #[test]

@@ -174,17 +174,21 @@ impl ActiveRun<'_> {
         let (deployment, limit) = (&self.deployment, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
         let (criteria, begun) = (&deployment.criteria, Instant::now());
         let (mut round, mut is_late) = (0, false);
-        // A correct system may refuse the keys whose data was damaged.
-        while self.spoilt_nodes().next().is_none() && !deployment.stop.is_stopped() && !self.room.is_short() {
+        while !deployment.stop.is_stopped() && !self.room.is_short() {
             let mut owed = criteria.with_keys(|it| Vec::from_iter(it.owed().cloned()));
             owed.retain(|it| deployment.must_serve(it.node));
+            if self.spoilt_nodes().next().is_some() {
+                owed.retain(Unanswered::seems_stuck);
+                self.warn_of_untried(&owed, "a correct system may refuse a key whose data was damaged");
+                break;
+            }
             if round > 0 {
                 // A standby answers no key at all.
                 owed.retain(|it| criteria.is_no_standby(it.node, &it.op.f, deployment.quiet_since()));
             }
             if is_late {
-                // Keys that hang may have left no time for the others.
-                owed.retain(|it| it.is_alone);
+                let unreached = Vec::from_iter(owed.extract_if(.., |it| !it.is_alone));
+                self.warn_of_untried(&unreached, "`recovery_limit` ended before its turn");
             }
             // Waiting would rarely change a refusal, and it may be right.
             let is_over = is_late || round > 1 && owed.iter().all(|it| it.reply == Reply::Refusal);
@@ -215,17 +219,21 @@ impl ActiveRun<'_> {
         for keys in by_function(refused) {
             self.note("warning", self.describe_keys(&keys, "is still refused after healing"));
         }
-        for keys in by_function(&undrawn) {
-            let text = format!(
-                "{UNTESTED}whether {} is answered again, because the workload did not draw that key any more (its last error: {})",
-                name(&keys),
-                keys[0].error
-            );
-            self.note("warning", text);
-        }
+        self.warn_of_untried(&undrawn, "the workload did not draw that key any more");
         if dropped > 0 {
             let text = format!(
                 "{UNTESTED}the recovery of some keys, because over {KEYS_MAX} got no answer; use fewer keys, or a lower `rate`"
+            );
+            self.note("warning", text);
+        }
+    }
+
+    /// Names keys that were not sent again, with the `reason`.
+    fn warn_of_untried(&self, keys: &[Unanswered], reason: &str) {
+        for keys in by_function(keys) {
+            let (name, error) = (name(&keys), &keys[0].error);
+            let text = format!(
+                "{UNTESTED}whether {name} is answered again, because {reason} (its last error: {error})"
             );
             self.note("warning", text);
         }

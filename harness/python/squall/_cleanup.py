@@ -64,14 +64,24 @@ def _may_report(handler: ast.ExceptHandler, error: BaseException) -> bool:
 
     if isinstance(error, AssertionError):
         return not all(isinstance(it, (ast.Pass, ast.Continue)) for it in handler.body)
+    if _collects(handler):
+        return True
     names = _called(handler)
     return any(isinstance(it, ast.Assert) for it in ast.walk(handler)) or any(
         name.startswith(_CONVICTING) or name == "AssertionError" for name in names
     )
 
 
+def _collects(handler: ast.ExceptHandler) -> bool:
+    """Whether a handler adds to a collection or to a count, which the test may judge later."""
+    import ast
+
+    counts = any(isinstance(it, ast.AugAssign) for it in ast.walk(handler))
+    return counts or not {"append", "extend", "add"}.isdisjoint(_called(handler))
+
+
 def _polls(attempt: ast.Try, nodes: list[ast.AST]) -> bool:
-    """Whether a loop repeats the attempt, and ends at its first success or waits after a failure."""
+    """Whether a loop repeats the attempt, and ends at its first success or only waits after a failure."""
     import ast
 
     def leaves(it: ast.stmt) -> bool:
@@ -82,7 +92,9 @@ def _polls(attempt: ast.Try, nodes: list[ast.AST]) -> bool:
     for loop in nodes:
         if isinstance(loop, (ast.For, ast.While)) and attempt in loop.body:
             rest = loop.body[loop.body.index(attempt) + 1 :]
-            waits = any("sleep" in _called(it) for it in attempt.handlers)
+            waits = any(
+                "sleep" in _called(it) and not _collects(it) for it in attempt.handlers
+            )
             return waits or any(map(leaves, [*attempt.body, *attempt.orelse, *rest]))
     return False
 

@@ -3,6 +3,7 @@ import json
 import socket
 import subprocess
 import sys
+import time
 import unittest
 
 import freezegun
@@ -85,6 +86,29 @@ class Store(unittest.TestCase):
             except AssertionError as error:
                 failures.append(error)
         self.assertEqual(failures, [])
+
+    def test_collects_slowly(self):
+        failures = []
+        for key in "ab":
+            try:
+                with contextlib.ExitStack() as stack:
+                    stack.callback(connect)
+                    self.assertEqual(key, "c")
+            except AssertionError as error:
+                failures.append(error)
+                time.sleep(0.1)
+        self.assertEqual(failures, [])
+
+    def test_counts_losses(self):
+        lost = 0
+        for key in "ab":
+            try:
+                with contextlib.ExitStack() as stack:
+                    stack.callback(connect)
+                    {}[key]
+            except KeyError:
+                lost += 1
+        self.assertEqual(lost, 0)
 
     def test_convicts(self):
         try:

@@ -11,12 +11,7 @@ use crate::support::squall;
 const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
     campaign-repeat=no report=plain,tap,junit,code";
 /// The seeds and the choices of each test in the gate.
-const GATE: [(&str, &str, &str); 8] = [
-    (
-        "outage_behind_a_server",
-        "1",
-        "twist=service-confirms-while-closed suite=yes ends-by-request=no tls=no",
-    ),
+const GATE: [(&str, &str, &str); 7] = [
     (
         "services",
         "1-3",
@@ -38,7 +33,12 @@ const GATE: [(&str, &str, &str); 8] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 156] = [
+const NIGHTLY: [(&str, &str, &str); 157] = [
+    (
+        "outage_behind_a_server",
+        "1",
+        "twist=service-confirms-while-closed suite=yes ends-by-request=no tls=no",
+    ),
     ("cached_errors", "1-6", "twist=service-caches-an-error"),
     ("collected_assertions", "1-2", "twist=cleanup-fails-in-a-collector package=python members=none"),
     ("lost_value_in_a_parser", "1-2", "twist=parses-nothing package=python members=none"),

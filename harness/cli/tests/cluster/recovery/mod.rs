@@ -21,7 +21,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 20] = [
+const CASES: [Case; 22] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -175,6 +175,22 @@ const CASES: [Case; 20] = [
         words: "`like` of",
     },
     Case {
+        name: "names_a_row_that_stays_locked_beside_damaged_data",
+        fronts: 1,
+        habit: "keys-locked",
+        step: "{at: 0s, fault: kill, on: db, for: 1s}, {at: 4s, fault: {bit-flip: {bounded: false, files: spare}}, on: db, for: 500ms}",
+        code: 0,
+        words: "may refuse a key whose data was damaged",
+    },
+    Case {
+        name: "names_the_pages_that_it_has_no_time_for",
+        fronts: 1,
+        habit: "keys-slow",
+        step: "{at: 1s, fault: kill, on: db, for: 7s}",
+        code: 0,
+        words: "`recovery_limit` ended before its turn",
+    },
+    Case {
         name: "of_an_upgrade_waits_for_a_slow_probe",
         fronts: 0,
         habit: "slow-probe",
@@ -260,8 +276,9 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     } else if habit.starts_with("starts-once") {
         target += "vary: {leave_out: [kill]}\n";
     }
+    let rate = if habit == "keys-slow" { 300 } else { 20 };
     let campaign = format!(
-        "provider: simulated\nseed: 1\nrate: 20\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"
+        "provider: simulated\nseed: 1\nrate: {rate}\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"
     );
     let folder = tempfile::tempdir().expect("a temporary folder");
     for (name, text) in [

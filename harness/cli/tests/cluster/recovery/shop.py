@@ -20,6 +20,7 @@ class Database:
 
     def __init__(self):
         self.journal = os.open("journal", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+        Path("spare").write_bytes(b"nothing reads this")
         rows = [it.split(b" ") for it in Path("journal").read_bytes().splitlines()]
         self.refuses = any(it[1:] != [b"%d" % zlib.crc32(it[0])] for it in rows)
 
@@ -45,6 +46,8 @@ STUCK = {}
 
 def forward(request):
     key = request.partition(b"=")[0]
+    if HABIT == "keys-slow" and STUCK.pop(key, None):
+        time.sleep(0.4)
     if STUCK.get(key, 0) > time.monotonic():
         return b"no" if HABIT == "keys-refused" else b""
     if IS_RESTARTED and HABIT == "read-only" and request != b"ping":

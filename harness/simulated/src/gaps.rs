@@ -40,8 +40,9 @@ impl Gaps {
     }
 
     pub(crate) fn met_by(kernel: &Kernel) -> Gaps {
-        let texts =
-            |refused| kernel.uses.all().iter().filter(|u| u.refused == refused).map(describe).collect();
+        let texts = |refused| {
+            kernel.uses.all().iter().filter(|u| u.refused == refused).map(|u| describe(kernel, u)).collect()
+        };
         Gaps {
             unsupported: texts(false),
             refused: texts(true),
@@ -60,7 +61,15 @@ impl Gaps {
     }
 }
 
-pub(crate) fn host_name(host: u8) -> String {
+/// The name that a node calls itself by, which shows its role.
+pub(crate) fn host_name(kernel: &Kernel, host: u8) -> String {
+    match kernel.host_name(host) {
+        name if host == HARNESS || name.is_empty() => numbered_host(host),
+        name => String::from_utf8_lossy(name).into_owned(),
+    }
+}
+
+pub(crate) fn numbered_host(host: u8) -> String {
     match host {
         HARNESS => "the harness".to_owned(),
         node => format!("n{}", node + 1),
@@ -71,7 +80,7 @@ pub(crate) fn call_name(number: u64) -> String {
     numbers::name(number).map_or_else(|| format!("system call {number}"), str::to_lowercase)
 }
 
-fn describe(used: &Use) -> String {
+fn describe(kernel: &Kernel, used: &Use) -> String {
     let detail = String::from_utf8_lossy(used.detail.bytes());
     let detail = match used.has_value {
         true => format!(" ({detail} {:#x})", used.value),
@@ -82,7 +91,7 @@ fn describe(used: &Use) -> String {
         "{}{detail}, called by {} on {} at {:.3} s",
         call_name(used.call),
         String::from_utf8_lossy(used.program.bytes()),
-        host_name(used.host),
+        host_name(kernel, used.host),
         used.first.saturating_sub(BEGIN) as f64 / 1e9
     )
 }

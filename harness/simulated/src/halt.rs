@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use squall_kernel::Kernel;
 
-use crate::gaps::host_name;
+use crate::gaps::numbered_host;
 
 const FILE: &str = "progress.json";
 /// The virtual time that the engine may take from stopping a program to its own end.
@@ -42,7 +42,7 @@ impl Culprit {
 
     /// Its node, given the names of the run's nodes.
     pub fn node(&self, names: &[String]) -> String {
-        names.get(usize::from(self.host)).cloned().unwrap_or_else(|| host_name(self.host))
+        names.get(usize::from(self.host)).cloned().unwrap_or_else(|| numbered_host(self.host))
     }
 }
 

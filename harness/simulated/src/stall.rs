@@ -15,7 +15,7 @@ pub(crate) fn thread_name(state: &Shared, thread: usize) -> String {
     let [program, own] =
         [process.name, thread.name].map(|name| String::from_utf8_lossy(name.bytes()).into_owned());
     let own = if own == program { String::new() } else { format!(", {own}") };
-    format!("{program} on {} (thread {}{own})", host_name(process.host), thread.id)
+    format!("{program} on {} (thread {}{own})", host_name(&state.kernel, process.host), thread.id)
 }
 
 /// One line for each thread, with the call that it waits in.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use nix::fcntl::{AT_FDCWD, AtFlags, readlinkat};
 
-/// A descriptor that neither reads nor writes, so it needs no permission, and can stand for a link, a pipe or a socket.
+/// A descriptor that usually neither reads nor writes, so it needs no permission, and can stand for a link, a pipe or a socket.
 #[derive(Clone, Debug)]
 pub(super) struct Anchor(Arc<File>);
 
@@ -18,6 +18,11 @@ impl Anchor {
         Ok(Anchor(Arc::new(
             File::options().read(true).custom_flags(libc::O_PATH | libc::O_NOFOLLOW).open(path)?,
         )))
+    }
+
+    /// For a file that has no name.
+    pub fn of(file: Arc<File>) -> Anchor {
+        Anchor(file)
     }
 
     /// Calls something that needs a path. It must follow that path's last link, which leads to the file and no further.

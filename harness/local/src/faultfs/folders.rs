@@ -64,9 +64,24 @@ impl Shared {
         Ok((metadata, OpenFile::new(Arc::new(file), state)))
     }
 
+    /// Creates a file without a name, for `O_TMPFILE`.
+    pub fn create_nameless(&self, folder: u64, creator: Creator) -> io::Result<(Metadata, OpenFile)> {
+        let mut options = OpenOptions::new();
+        options.read(true).write(true).mode(0o600).custom_flags(libc::O_TMPFILE);
+        let file = self.reach(folder)?.with_path(|folder| {
+            let file = options.open(folder)?;
+            self.give_in(folder, creator, |uid, gid| std::os::unix::fs::fchown(&file, uid, gid))?;
+            Ok(Arc::new(file))
+        })?;
+        file.set_permissions(Permissions::from_mode(creator.mode & 0o7777))?;
+        let metadata = file.metadata()?;
+        let state = self.tree_mut().learn_nameless(self.number_of(&metadata), Anchor::of(file.clone()));
+        Ok((metadata, OpenFile::new(file, state)))
+    }
+
     /// Creates a folder.
     pub fn make_folder(&self, place: Place, creator: Creator) -> io::Result<Metadata> {
-        self.appear(place, |path| {
+        self.appear(place, false, |path| {
             std::fs::DirBuilder::new().mode(0o700).create(path)?;
             let inherited = path.metadata()?.mode() & libc::S_ISGID;
             self.give(path, creator)?;
@@ -76,7 +91,7 @@ impl Shared {
 
     /// Creates a symbolic link.
     pub fn make_symlink(&self, place: Place, target: &Path, creator: Creator) -> io::Result<Metadata> {
-        self.appear(place, |path| {
+        self.appear(place, false, |path| {
             std::os::unix::fs::symlink(target, path)?;
             self.give(path, creator)
         })
@@ -90,7 +105,7 @@ impl Shared {
             FileType::Socket => libc::S_IFSOCK,
             _ => return Err(os(libc::EPERM)),
         };
-        self.appear(place, |path| {
+        self.appear(place, false, |path| {
             let name = CString::new(path.as_os_str().as_bytes())?;
             // SAFETY: the path is a C string.
             if unsafe { libc::mknod(name.as_ptr(), kind | 0o600, 0) } < 0 {
@@ -104,18 +119,22 @@ impl Shared {
     /// Gives a file one more name.
     pub fn link(&self, ino: u64, place: Place) -> io::Result<Metadata> {
         let existing = self.reach(ino)?;
-        self.appear(place, |path| existing.link(path))
+        self.appear(place, true, |path| existing.link(path))
     }
 
     /// Makes a name appear and notes it.
-    fn appear(&self, place: Place, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<Metadata> {
+    fn appear(
+        &self,
+        place: Place,
+        is_link: bool,
+        make: impl FnOnce(&Path) -> io::Result<()>,
+    ) -> io::Result<Metadata> {
         let _gate = self.enter();
         let mut journal = self.journal();
         let path = self.root.join(self.tree().path_of(&place)?);
         make(&path)?;
         let metadata = path.symlink_metadata()?;
         let ino = self.number_of(&metadata);
-        let is_link = !metadata.is_dir() && metadata.nlink() > 1;
         if !is_link {
             self.tree_mut().renew(ino);
         }
@@ -124,12 +143,23 @@ impl Shared {
         Ok(metadata)
     }
 
-    /// Files belong to who creates them, as far as the server may give them away. A folder may pass on its group.
     fn give(&self, path: &Path, creator: Creator) -> io::Result<()> {
+        self.give_in(path.parent().unwrap_or(path), creator, |uid, gid| {
+            std::os::unix::fs::lchown(path, uid, gid)
+        })
+    }
+
+    /// Files belong to who creates them, as far as the server may give them away. A folder may pass on its group.
+    fn give_in(
+        &self,
+        folder: &Path,
+        creator: Creator,
+        chown: impl FnOnce(Option<u32>, Option<u32>) -> io::Result<()>,
+    ) -> io::Result<()> {
         match self.options.owner {
             Owner::Same => {
-                let inherits = path.parent().unwrap_or(path).metadata()?.mode() & libc::S_ISGID != 0;
-                std::os::unix::fs::lchown(path, Some(creator.uid), (!inherits).then_some(creator.gid))
+                let inherits = folder.metadata()?.mode() & libc::S_ISGID != 0;
+                chown(Some(creator.uid), (!inherits).then_some(creator.gid))
             }
             Owner::Single { .. } => Ok(()),
         }
@@ -237,6 +267,14 @@ impl Shared {
             Some(open) => open.file.set_permissions(permissions),
             None => self.reach(ino)?.with_path(|path| std::fs::set_permissions(path, permissions)),
         }
+    }
+
+    /// Clears the bits that let a file run as its owner or group, as a change by an ordinary user does.
+    pub fn drop_privileges(&self, ino: u64, open: Option<&OpenFile>) -> io::Result<()> {
+        let metadata = self.metadata(ino, open)?;
+        let mode = metadata.mode();
+        let bits = libc::S_ISUID | if mode & libc::S_IXGRP == 0 { 0 } else { libc::S_ISGID };
+        if metadata.is_file() && mode & bits != 0 { self.set_mode(ino, open, mode & !bits) } else { Ok(()) }
     }
 
     /// Gives a file to somebody else.

@@ -11,6 +11,8 @@ use std::time::Instant;
 use squall_cluster::UndoMark;
 use squall_cluster::internal::{Commits, Flushed, Journals};
 
+use super::xattrs::Xattr;
+
 /// A name in a folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Place {
@@ -18,7 +20,7 @@ pub(super) struct Place {
     pub name: OsString,
 }
 
-/// A change of a folder.
+/// A change of a folder, or of an extended attribute.
 #[derive(Debug)]
 pub(super) enum Change {
     /// A name appeared: of something new, or one more of a file.
@@ -29,6 +31,8 @@ pub(super) enum Change {
     Renamed { from: Place, to: Place, ino: u64, replaced: Option<(u64, PathBuf)> },
     /// Two names changed places.
     Exchanged { one: Place, other: Place, inos: [u64; 2] },
+    /// An extended attribute changed. `path` is the file's at that time, from the root, if it had one.
+    Xattr { path: Option<PathBuf>, ino: u64, before: Xattr },
 }
 
 impl Change {
@@ -47,6 +51,7 @@ impl Change {
             Change::Exchanged { one, other, inos } => {
                 [one.folder, other.folder, inos[0], inos[1]].contains(&its)
             }
+            Change::Xattr { ino, .. } => *ino == its,
         }
     }
 
@@ -54,9 +59,10 @@ impl Change {
     pub fn aside(&self) -> Option<&PathBuf> {
         match self {
             Change::Removed { aside, .. } | Change::Renamed { replaced: Some((_, aside)), .. } => Some(aside),
-            Change::Appeared { .. } | Change::Renamed { replaced: None, .. } | Change::Exchanged { .. } => {
-                None
-            }
+            Change::Appeared { .. }
+            | Change::Renamed { replaced: None, .. }
+            | Change::Exchanged { .. }
+            | Change::Xattr { .. } => None,
         }
     }
 }

@@ -12,7 +12,7 @@
 //! - No lock is held while a program's sync waits for the machine's disk, nor while the kernel is made to forget
 //!   what it has cached, for which it may wait for us.
 //!
-//! Deliberately absent: extended attributes and device files; undoing changes of mode, owner and times;
+//! Deliberately absent: device files, and extended attributes outside `user`; undoing changes of mode, owner and times;
 //! the range of `msync`, which the kernel does not tell FUSE file systems about.
 
 mod anchor;
@@ -32,6 +32,7 @@ mod server;
 mod state;
 mod tree;
 mod whole_flush;
+mod xattrs;
 
 pub use mount::{mount, mount_options};
 pub use options::{Options, Owner};

@@ -133,6 +133,9 @@ impl Shared {
                 tree.move_name(inos[0], other, one);
                 tree.move_name(inos[1], one, other);
             }
+            Change::Xattr { path: Some(path), before, .. } => before.restore(&self.root.join(path))?,
+            // No name leads to the file. If an earlier removal is undone too, it comes back with the new value.
+            Change::Xattr { path: None, .. } => {}
         }
         Ok(())
     }
@@ -178,5 +181,7 @@ fn forget_change(change: &Change, forgotten: &mut Forgotten) {
             forgotten.places.extend([one.clone(), other.clone()]);
             forgotten.attributes.extend(inos);
         }
+        // The kernel does not cache them.
+        Change::Xattr { .. } => {}
     }
 }

@@ -11,7 +11,7 @@ use fuser::{
     Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
     InitFlags, IoctlFlags, KernelConfig, LockOwner, Mode, OpenFlags, Owner, RenameFlags, ReplyAttr,
     ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen, ReplyStatfs,
-    ReplyWrite, Request, SecurityContext, SetAttr, WriteFlags,
+    ReplyWrite, ReplyXattr, Request, SecurityContext, SetAttr, WriteFlags, XattrFlags,
 };
 use squall_cluster::{DiskCall, DiskDecision};
 
@@ -19,6 +19,7 @@ use super::attributes::{AttributeChange, attributes, timespec};
 use super::folders::Creator;
 use super::journal::Place;
 use super::state::{OpenFile, Shared, lock};
+use super::xattrs::Xattr;
 
 /// How long the kernel may believe what it was told. Changes that it did not ask for are announced to it.
 const TTL: Duration = Duration::from_secs(1);
@@ -122,6 +123,24 @@ impl Server {
         });
     }
 
+    fn answer_created(
+        &self,
+        decision: DiskDecision,
+        create: impl FnOnce() -> io::Result<(std::fs::Metadata, OpenFile)>,
+        reply: ReplyCreate,
+    ) {
+        let work = || {
+            let (metadata, open) = create()?;
+            Ok((self.attributes(&metadata)?, self.shared.add_handle(open)))
+        };
+        self.answer(decision, work, move |result| match result {
+            Ok((attributes, handle)) => {
+                reply.created(&TTL, &attributes, GENERATION, FileHandle(handle), FopenFlags::empty());
+            }
+            Err(error) => reply.error(error),
+        });
+    }
+
     /// The parts of `setattr`, in the order in which the kernel's own file systems take them.
     fn set_attributes(&self, ino: u64, open: Option<&OpenFile>, change: &AttributeChange) -> io::Result<()> {
         if change.uid.is_some() || change.gid.is_some() {
@@ -148,10 +167,22 @@ fn creator(owner: Owner, mode: Mode) -> Creator {
     Creator { uid: owner.uid, gid: owner.gid, mode: mode.bits().into() }
 }
 
+/// A caller that gives a `size` of 0 asks only for the length.
+fn answer_bytes(bytes: io::Result<Vec<u8>>, size: u32, reply: ReplyXattr) {
+    match bytes {
+        Ok(bytes) if size == 0 => reply.size(bytes.len() as u32),
+        Ok(bytes) if bytes.len() <= size as usize => reply.data(&bytes),
+        Ok(_) => reply.error(Errno::ERANGE),
+        Err(error) => reply.error(error.into()),
+    }
+}
+
 impl Filesystem for Server {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Not there in old kernels, and only a gain in speed.
         config.add_capabilities(InitFlags::FUSE_PARALLEL_DIROPS).ok();
+        // Without it, the kernel asks for the attribute `security.capability` before each write.
+        config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2).ok();
         // With it, a direct write that a full disk cuts short would fail with `EIO`.
         config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         Ok(())
@@ -183,7 +214,7 @@ impl Filesystem for Server {
         ino: INodeNo,
         asked: SetAttr,
         handle: Option<FileHandle>,
-        _kill_suid_gid: bool,
+        kill_suid_gid: bool,
         reply: ReplyAttr,
     ) {
         let SetAttr { mode, uid, gid, size, atime, mtime, .. } = asked;
@@ -196,6 +227,9 @@ impl Filesystem for Server {
             Some(_) => self.decide(DiskCall::Truncate, ino.0, 0, || false),
         };
         let work = || {
+            if kill_suid_gid {
+                self.shared.drop_privileges(ino.0, open.as_deref())?;
+            }
             self.set_attributes(ino.0, open.as_deref(), &change)?;
             self.known_attributes(ino.0, open.as_deref())
         };
@@ -320,16 +354,55 @@ impl Filesystem for Server {
     ) {
         let place = place(parent, name);
         let decision = self.decide_place(DiskCall::Create, &place, true);
-        let work = || {
-            let (metadata, open) = self.shared.create(place, creator(owner, mode), flags.0)?;
-            Ok((self.attributes(&metadata)?, self.shared.add_handle(open)))
-        };
-        self.answer(decision, work, move |result| match result {
-            Ok((attributes, handle)) => {
-                reply.created(&TTL, &attributes, GENERATION, FileHandle(handle), FopenFlags::empty());
-            }
-            Err(error) => reply.error(error),
-        });
+        self.answer_created(decision, || self.shared.create(place, creator(owner, mode), flags.0), reply);
+    }
+
+    fn tmpfile(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        mode: Mode,
+        _umask: Mode,
+        _: OpenFlags,
+        _kill_suid_gid: bool,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+        reply: ReplyCreate,
+    ) {
+        let decision = self.decide(DiskCall::Create, parent.0, 0, || true);
+        self.answer_created(decision, || self.shared.create_nameless(parent.0, creator(owner, mode)), reply);
+    }
+
+    fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
+        answer_bytes(self.shared.xattr(ino.0, name), size, reply);
+    }
+
+    fn listxattr(&self, _: &Request, ino: INodeNo, size: u32, reply: ReplyXattr) {
+        answer_bytes(self.shared.xattr_names(ino.0), size, reply);
+    }
+
+    fn setxattr(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: XattrFlags,
+        _position: u32,
+        _kill_sgid: bool,
+        reply: ReplyEmpty,
+    ) {
+        let new = Xattr { name: name.into(), value: Some(value.into()) };
+        self.answer_empty(
+            DiskDecision::default(),
+            || self.shared.change_xattr(ino.0, new, flags.bits()),
+            reply,
+        );
+    }
+
+    fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let new = Xattr { name: name.into(), value: None };
+        self.answer_empty(DiskDecision::default(), || self.shared.change_xattr(ino.0, new, 0), reply);
     }
 
     fn read(
@@ -377,6 +450,9 @@ impl Filesystem for Server {
                 Err(error) => return reply.error(error.into()),
             };
         let work = || {
+            if write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
+                self.shared.drop_privileges(ino.0, Some(&open))?;
+            }
             self.shared.write(&open, offset, &data[..length as usize])?;
             // Threads that the mount's pid namespace does not see are all 0. Their flushes save the whole file.
             if flags.0 & libc::O_DSYNC != 0 && request.pid() != 0 {

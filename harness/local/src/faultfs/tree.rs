@@ -120,6 +120,12 @@ impl Tree {
         node.state.clone()
     }
 
+    /// The kernel has learnt of a new file without a name.
+    pub fn learn_nameless(&mut self, ino: u64, anchor: Anchor) -> Arc<FileState> {
+        let node = Node { lookups: 1, nameless: Some(anchor), ..Node::new(ino, false) };
+        self.nodes.entry(ino).insert_entry(node).get().state.clone()
+    }
+
     /// The kernel has forgotten so many of the times it learnt of a file. Folders are kept: the journal may
     /// name them. So are files with holes or reserved space, which a power loss may bring back.
     pub fn forget(&mut self, ino: u64, times: u64) {

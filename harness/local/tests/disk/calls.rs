@@ -14,6 +14,8 @@ pub fn all() -> Vec<Case> {
         Case { name: "files_hold_what_is_written", test: data },
         Case { name: "names_come_go_and_move", test: names },
         Case { name: "attributes_are_kept", test: attributes },
+        Case { name: "a_change_by_an_ordinary_user_drops_privileges", test: privileges },
+        Case { name: "only_users_extended_attributes_reach_the_machine", test: namespaces },
         Case { name: "folders_of_many_files_are_listed_and_removed", test: many },
         Case { name: "shared_maps_and_writes_agree", test: maps },
         Case { name: "files_without_names_live_while_open", test: nameless },
@@ -90,6 +92,26 @@ fn attributes(stage: &Stage) {
         OpenOptions::new().write(true).create(true).truncate(true).mode(0o400).open(stage.path("g"));
     created.unwrap().write_all(b"through the first descriptor").unwrap();
     assert_eq!(fs::metadata(stage.path("g")).unwrap().mode() & 0o7777, 0o400);
+}
+
+fn privileges(stage: &Stage) {
+    let file = File::create(stage.path("f")).unwrap();
+    for change in [|file: &File| file.write_all_at(b"new", 0), |file: &File| file.set_len(1)] {
+        file.set_permissions(fs::Permissions::from_mode(0o6777)).unwrap();
+        // In a user namespace this has no effect, and the test has no privileges to begin with.
+        nix::unistd::setfsuid(65534.into());
+        change(&file).unwrap();
+        nix::unistd::setfsuid(0.into());
+        assert_eq!(file.metadata().unwrap().mode() & 0o7777, 0o777);
+    }
+}
+
+fn namespaces(stage: &Stage) {
+    stage.write("f", b"");
+    for name in ["trusted.a", "security.a"] {
+        assert!(rustix::fs::setxattr(stage.path("f"), name, b"1", rustix::fs::XattrFlags::empty()).is_err());
+        assert!(rustix::fs::getxattr(stage.behind.join("f"), name, &mut [0; 8]).is_err());
+    }
 }
 
 fn many(stage: &Stage) {

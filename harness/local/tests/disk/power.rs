@@ -2,10 +2,12 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use rustix::fs::{AtFlags, CWD, XattrFlags, getxattr, linkat, removexattr, setxattr};
 use squall_cluster::{DiskFault, PowerLoss, Torn};
 use squall_local::faultfs::Options;
 
@@ -17,6 +19,8 @@ pub fn all() -> Vec<Case> {
     vec![
         Case { name: "unsynced_data_is_lost_and_synced_data_is_not", test: data },
         Case { name: "unsynced_names_are_lost_in_order", test: names },
+        Case { name: "unsynced_extended_attributes_are_lost", test: extended },
+        Case { name: "an_unnamed_file_is_lost_until_its_link_is_synced", test: unnamed },
         Case { name: "removed_files_come_back", test: removals },
         Case { name: "a_replaced_file_comes_back_until_the_folder_is_synced", test: replacement },
         Case { name: "a_synced_file_keeps_its_name_but_others_lose_their_data", test: journal },
@@ -64,6 +68,44 @@ fn names(stage: &Stage) {
     for gone in ["kept/lost", "also-lost", "moved", "soft"] {
         assert!(!stage.exists(gone), "{gone}");
     }
+}
+
+fn extended(stage: &Stage) {
+    let set = |name, value: &[u8]| setxattr(stage.path("f"), name, value, XattrFlags::empty()).unwrap();
+    let all = || {
+        ["user.a", "user.b", "user.c"].map(|name| {
+            let mut value = [0];
+            getxattr(stage.path("f"), name, &mut value).map_or('-', |_| value[0].into())
+        })
+    };
+    stage.write_durably("f", b"data");
+    set("user.a", b"1");
+    set("user.b", b"2");
+    stage.sync("f");
+    set("user.a", b"3");
+    removexattr(stage.path("f"), "user.b").unwrap();
+    set("user.c", b"4");
+    assert_eq!(all(), ['3', '-', '4']);
+    // On ext4 this does not commit them.
+    File::open(stage.path("f")).unwrap().sync_data().unwrap();
+    fs::set_permissions(stage.path("f"), fs::Permissions::from_mode(0o444)).unwrap();
+    fs::rename(stage.path("f"), stage.path("g")).unwrap();
+    stage.cut_power();
+    assert_eq!(all(), ['1', '2', '-']);
+}
+
+fn unnamed(stage: &Stage) {
+    for (name, flush) in [("kept", File::sync_all as fn(&File) -> _), ("lost", File::sync_data)] {
+        let mut file = File::options().write(true).custom_flags(libc::O_TMPFILE).open(&stage.data).unwrap();
+        file.write_all(b"data").unwrap();
+        file.sync_all().unwrap();
+        let own = format!("/proc/self/fd/{}", file.as_raw_fd());
+        linkat(CWD, own, CWD, stage.path(name), AtFlags::SYMLINK_FOLLOW).unwrap();
+        flush(&file).unwrap();
+    }
+    stage.cut_power();
+    assert_eq!(stage.read("kept"), b"data");
+    assert!(!stage.exists("lost"));
 }
 
 fn removals(stage: &Stage) {

@@ -126,6 +126,9 @@ impl Kernel {
             }
             nr::FCHOWNAT => self.chown(At::new(a, b).with(e), [c, d], program),
             nr::UTIME | nr::UTIMES | nr::FUTIMESAT | nr::UTIMENSAT => self.set_times(call, program),
+            nr::SETXATTR | nr::LSETXATTR | nr::FSETXATTR if b != 0 => {
+                Err(self.refuse_attribute(call, program))
+            }
 
             nr::GETCWD => self.getcwd(a, b, program),
             nr::CHDIR => self.chdir(At::cwd(a), program),

@@ -1,6 +1,6 @@
 //! The record of what programs asked for and the simulation cannot do. Any entry makes the run's verdict `unknown`.
 
-use crate::{Kernel, errno, numbers as nr};
+use crate::{Call, Kernel, Program, errno, numbers as nr};
 
 /// How many different entries are kept. One is enough for the verdict.
 const ENTRIES: usize = 64;
@@ -88,6 +88,10 @@ impl Uses {
                 self.entries[self.len] = new;
                 self.len += 1;
             }
+            // The verdict depends on this entry, and on no refusal.
+            None if !new.refused => {
+                self.entries.iter_mut().filter(|it| it.refused).take(1).for_each(|it| *it = new)
+            }
             None => {}
         }
     }
@@ -105,13 +109,30 @@ impl Kernel {
         self.record_use(call, detail, Some(value))
     }
 
+    /// Answers `setxattr` and its kin. Tools that copy files try the other namespaces, and do without them.
+    pub(crate) fn refuse_attribute<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
+        let name = call.args[1];
+        let has_byte = |(at, wanted): (u64, &u8)| {
+            let mut byte = [0];
+            program.read(name + at, &mut byte);
+            byte == [*wanted]
+        };
+        if (0..).zip(b"user.").all(has_byte) {
+            self.record_use(call.number, "an extended attribute", None);
+        }
+        self.harmless(call.number, "")
+    }
+
     #[cold]
     fn record_use(&mut self, call: u64, detail: &str, value: Option<u64>) -> i64 {
         let process = &self.processes[self.process()];
         self.uses.add(Use {
             program: process.name,
             host: process.host,
-            refused: matches!(call, nr::IO_SETUP | nr::IO_URING_SETUP),
+            refused: matches!(
+                call,
+                nr::IO_SETUP | nr::IO_URING_SETUP | nr::SETXATTR | nr::LSETXATTR | nr::FSETXATTR
+            ),
             has_value: value.is_some(),
             call,
             detail: Text::new(detail.as_bytes()),

@@ -8,7 +8,7 @@ use squall_cluster::Capability::Disk;
 use squall_testing::Test;
 
 use crate::needs::{can, clusters, python, root};
-use crate::scripted::Scripted;
+use crate::scripted::{RUN, Scripted};
 
 const IDLE: &str = "{at: 10ms, for: 900ms, fault: slow-disk}";
 
@@ -43,6 +43,7 @@ pub fn tests() -> Vec<Test> {
             .needs(root)
             .needs_program("mkfs.ext4", "e2fsprogs")
             .nightly(),
+        Test::new("file_calls_that_a_simulation_refuses_are_named", refused),
         local("file_calls_read_whole_files_while_they_are_replaced", races),
         Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states),
         Test::new("file_calls_report_a_failed_flush_through_each_descriptor", ignored_errors),
@@ -52,7 +53,7 @@ pub fn tests() -> Vec<Test> {
             stores("simulated", &["unnamed", "punched", "cleared", "adjacent"])
         }),
         local("file_calls_of_unusual_stores_survive_on_local", || {
-            stores("local", &["punched", "cleared", "synced", "adjacent"])
+            stores("local", &["unnamed", "punched", "cleared", "synced", "adjacent"])
         })
         .nightly(),
     ];
@@ -103,11 +104,24 @@ fn once(provider: &str, program: &str, arguments: &str) -> Vec<String> {
 fn sequences(provider: &str, count: usize) {
     let folder = tempfile::tempdir().expect("a folder");
     let mut native = Command::new("python3");
-    native.arg(source("sequences.py")).args(["1", &count.to_string()]).current_dir(folder.path());
+    let arguments = format!("1 {count} {}", if provider == "local" { "attributes" } else { "" });
+    native.arg(source("sequences.py")).args(arguments.split_whitespace()).current_dir(folder.path());
     let linux = results(&native.output().expect("python3 starts").stdout);
-    let faulty = once(provider, "sequences.py", &format!("1 {count}"));
+    let faulty = once(provider, "sequences.py", &arguments);
     assert_eq!((faulty.len(), linux.len()), (40 * count, 40 * count));
     faulty.iter().zip(&linux).for_each(|(faulty, linux)| assert_eq!(faulty, linux));
+}
+
+fn refused() {
+    for (name, is_named) in [("user.sum", true), ("system.posix_acl_access", false)] {
+        let project = Scripted::new("", "");
+        let script = format!("import os, time; time.sleep(0.5); os.setxattr('.', '{name}', b'')");
+        let role = json!({"command": ["python3", "-S", "-c", script], "ready": {"command": ["true"]}});
+        project.write("target.yaml", json!({"name": "app", "roles": {"blobs": role}}).to_string());
+        let said = project.ends_with(1, RUN).stderr;
+        let named = said.lines().find(|line| line.contains("refused setxattr"));
+        assert_eq!(named.map(|line| line.contains(" on blobs at ")), is_named.then_some(true), "{said}");
+    }
 }
 
 fn races() {

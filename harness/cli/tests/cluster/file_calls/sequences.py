@@ -1,6 +1,6 @@
 """Makes seeded sequences of file calls in the current folder, and prints what each returns.
 
-usage: sequences.py FIRST_SEED COUNT
+usage: sequences.py FIRST_SEED COUNT [attributes]
 """
 
 import ctypes
@@ -22,6 +22,7 @@ FLAGS = [os.O_RDWR | os.O_CREAT] * 3 + [
     os.O_WRONLY | os.O_APPEND,
     os.O_RDWR | os.O_CREAT | os.O_EXCL,
 ]
+UNNAMED = os.O_TMPFILE | os.O_RDWR
 KEEP_SIZE, PUNCH_HOLE, FOLLOW = 1, 2, 0x400
 
 
@@ -63,6 +64,7 @@ def step(dice, top, files):
         "open twice": lambda: os.close(os.open(one, flags, 0o644, dir_fd=top)),
         "open again": lambda: keep(os.open(own, os.O_RDONLY)),
         "open below": lambda: os.close(os.open("a", flags, 0o644, dir_fd=file)),
+        "open unnamed": lambda: keep(os.open("d", UNNAMED, 0o640, dir_fd=top)),
         "write": lambda: os.write(file, bytes([slot + 1]) * size),
         "pwrite": lambda: os.pwrite(file, b"p" * size, offset),
         "read": lambda: zlib.crc32(os.pread(file, 50000, 0)),
@@ -86,6 +88,17 @@ def step(dice, top, files):
         "fstat": lambda: shown(os.fstat(file)),
         "lstat": lambda: shown(os.lstat(one, dir_fd=top)),
     }
+    if has_attributes:
+        key, value = dice.choice(["user.x", "user.y"]), b"v" * (size % 300)
+        calls |= {
+            f"set {key}": lambda: os.setxattr(file, key, value),
+            f"set {key} if": lambda: os.setxattr(file, key, value, slot),
+            f"get {key}": lambda: len(os.getxattr(file, key)),
+            f"remove {key}": lambda: os.removexattr(file, key),
+            "list attributes": lambda: sorted(
+                it for it in os.listxattr(file) if it.startswith("user.")
+            ),
+        }
     name = dice.choice(
         [*calls, "open", "open", "fstat", "fstat", "link", "unlink", "rename"]
     )
@@ -113,6 +126,7 @@ def sequence(seed):
 
 
 os.umask(0o022)
-first, count = map(int, sys.argv[1:])
+first, count = map(int, sys.argv[1:3])
+has_attributes = "attributes" in sys.argv
 for seed in range(first, first + count):
     sequence(seed)

@@ -25,6 +25,12 @@ impl Kernel {
         field[..FIELD - 1].iter_mut().zip(name).for_each(|(to, byte)| *to = *byte);
     }
 
+    /// The name of a host. Empty if it has none yet.
+    #[doc(hidden)]
+    pub fn host_name(&self, host: u8) -> &[u8] {
+        self.fs.host_names[name_place(host)].split(|byte| *byte == 0).next().unwrap_or_default()
+    }
+
     pub(super) fn uname<P: Program>(&mut self, to: u64, program: &mut P) -> Answer {
         let host = self.mine().host;
         let name = &self.fs.host_names[name_place(host)][..];

@@ -35,6 +35,15 @@ fn harmless_rows_answer_and_unsupported_calls_are_recorded() {
 }
 
 #[test]
+fn refusals_leave_room_for_an_unsupported_call() {
+    simulate(&[0], |w| {
+        (0..100).for_each(|value| _ = w.k.unsupported_value(nr::IO_SETUP, "events", value));
+        w.done(1, nr::PTRACE, &[]);
+        assert!(w.k.uses.all().iter().any(|it| !it.refused));
+    });
+}
+
+#[test]
 fn dispatchers_handle_exactly_the_calls_that_behave_as_on_linux() {
     simulate(&[0], |w| {
         w.memory.answer = errno::EIO;

@@ -474,6 +474,7 @@ impl TestCommands for Driver<'_> {
             true => self.conclude_template(limit).await?,
             false => self.conclude_listed(limit).await?,
         }
+        self.judge.warn_of_presumed(&self.doubts.presumed());
         let (settled, excused) = self.doubts.settle(&self.executor).await?;
         self.judge_doubts(&settled);
         self.judge.warn_of_fragile(&excused);

@@ -109,8 +109,10 @@ impl Execution {
     pub fn is_cut_short(&self) -> bool {
         let Some(timeline) = self.timeline.as_ref().filter(|it| it.requests() > 0) else { return false };
         // A clean-up may also ignore its errors.
+        let seen = timeline.exposure(None);
         self.has_outage()
-            || timeline.exposure(None).ends_broken
+            || seen.ends_broken
+            || seen.is_turned_away
             || self.ended != Ended::Passed && self.is_broken()
     }
 

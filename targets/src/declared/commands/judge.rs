@@ -16,6 +16,9 @@ use super::settings::TestOf;
 use super::suite::{Case, Cause, Rules, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
+/// The most errors that are quoted because they may be no outages.
+const PRESUMED_MAX: usize = 3;
+
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
 const DRIVER: &str = Property::DRIVER;
 const UNDER_FAULTS: &str = Property::UNDER_FAULTS;
@@ -370,6 +373,18 @@ impl Judge {
             self.properties.warn(format!(
                 "{UNTESTED}an assertion of “{first}”{more} around outages, because an outage of the test's own \
                  connections is enough to fail it; if it must hold even then, add its message to `wrong_answer`"
+            ));
+        }
+    }
+
+    /// Quotes the errors that count as outages although they do not look like any.
+    pub fn warn_of_presumed(&self, cases: &[Case]) {
+        for case in cases.iter().take(PRESUMED_MAX) {
+            self.properties.warn(format!(
+                "{UNTESTED}whether “{}” failed by an outage. Its connection broke, but perhaps only in a clean-up; add its \
+                 message to `outage` or `wrong_answer`: {}",
+                case.name,
+                case.headline()
             ));
         }
     }

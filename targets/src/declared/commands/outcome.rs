@@ -122,11 +122,11 @@ impl Reader {
                     let mut seen = it.exposure(case.span.as_ref());
                     seen.ends_broken &= !case.was_replaced;
                     let is_about_status = seen.ends_turned_away && suite::names_gateway_status(case);
-                    weigh(
-                        if is_about_status { Sign::Outage } else { Sign::of(case) },
-                        seen,
-                        may_have_leftovers,
-                    )
+                    let sign = if is_about_status { Sign::Outage } else { Sign::of(case) };
+                    let cause = weigh(sign, seen, may_have_leftovers);
+                    case.is_presumed_outage =
+                        cause == Some(Cause::Outage) && sign == Sign::Error && seen.has_answer;
+                    cause
                 }
                 None => Some(Sign::of(case).cause()),
             });

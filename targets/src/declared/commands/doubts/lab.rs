@@ -147,8 +147,7 @@ impl<'a> Lab<'a> {
         let has_unseen_write = doubt.earlier.iter().any(Step::may_lack_reply)
             || doubt.earlier.len() == EARLIER_MAX
             || doubt.own.may_lack_reply() && doubt.own.outages_before(case).next().is_some();
-        // A repetition refuses the connection instead, which a test may ride out although it asserts on that status.
-        !seen.ends_turned_away
+        !doubt.may_have_ignored_status(case)
             && Sign::of(case) == Sign::Assertion
             && (!seen.is_broken || has_class || is_exact)
             && !has_unseen_write
@@ -192,11 +191,12 @@ impl<'a> Lab<'a> {
             self.convicted.push(case.clone());
             return Ok(Finding::Decided(Cause::WrongAnswer));
         }
-        Ok(Finding::Open(match doubt.own.exposure(case).ends_turned_away {
-            true => {
-                "its last request got a status from 500 on; if it checks for that, let its message show the status"
-            }
-            false => "an outage preceded it, but was not shown to be its cause",
+        Ok(Finding::Open(if doubt.own.exposure(case).ends_turned_away {
+            "its last request got a status from 500 on; if it checks for that, let its message show the status"
+        } else if doubt.may_have_ignored_status(case) {
+            "a status from 500 on preceded it, which the test may have ignored"
+        } else {
+            "an outage preceded it, but was not shown to be its cause"
         }))
     }
 }

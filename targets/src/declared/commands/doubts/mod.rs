@@ -36,15 +36,12 @@ impl Doubt {
         &self.own.command.name
     }
 
-    /// Whether an assertion has failed in a case that retries a server's errors. No experiment can show that, because it only
-    /// refuses connections. A case that ignores such errors instead would also have been among those that `gave_up`.
-    fn has_retried(&self, case: &Case, gave_up: &BTreeSet<String>) -> bool {
-        let seen = self.own.exposure(case);
-        let has_leftovers = seen.follows_break || !self.earlier.is_empty();
-        Sign::of(case) == Sign::Assertion
-            && seen.has_insisted
-            && !has_leftovers
-            && !gave_up.contains(&case.name)
+    /// Whether this case, or something that has passed before it, got a server's error. It may have ignored that, and an
+    /// experiment cannot tell, because it refuses the connection instead.
+    fn may_have_ignored_status(&self, case: &Case) -> bool {
+        self.own.exposure(case).is_turned_away
+            || self.own.has_survived_status(Some(case))
+            || self.earlier.iter().any(|it| it.has_survived_status(None))
     }
 
     /// Whether a failure proves nothing if outages alone cause it. An assertion on answers that came after an outage may have
@@ -75,8 +72,8 @@ struct Known {
     unanswered: Vec<Case>,
     /// The cases whose failed assertions count as outages.
     excused: BTreeSet<String>,
-    /// The cases that have failed with a server's error as their last reply.
-    gave_up: BTreeSet<String>,
+    /// The errors that are presumed to be outages, one of each kind.
+    presumed: Vec<Case>,
 }
 
 #[derive(Default)]
@@ -117,11 +114,9 @@ impl Doubts {
         let Some(own) = Step::of(command, execution) else { return false };
         let mut known = self.known();
         for case in &execution.cases {
-            if case.state.cause().is_some() && own.exposure(case).ends_turned_away {
-                known.gave_up.insert(case.name.clone());
-            }
             match case.state.cause() {
                 Some(Cause::WrongAnswer) => remember(&mut known.convicted, case),
+                Some(Cause::Outage) if case.is_presumed_outage => remember(&mut known.presumed, case),
                 Some(Cause::Outage) if Sign::of(case) == Sign::Error && !own.exposure(case).has_answer => {
                     remember(&mut known.unanswered, case)
                 }
@@ -152,6 +147,12 @@ impl Doubts {
         waits
     }
 
+    /// The errors that are presumed to be outages, unless a case without any answer has had them too.
+    pub fn presumed(&self) -> Vec<Case> {
+        let known = self.known();
+        known.presumed.iter().filter(|it| !is_among(it, &known.unanswered)).cloned().collect()
+    }
+
     /// The executions that are waiting, as they are.
     pub fn take(&self) -> Vec<Doubt> {
         std::mem::take(&mut self.known().waiting)
@@ -159,7 +160,7 @@ impl Doubts {
 
     /// The same with the causes that experiments show, and the cases whose failed assertions were excused.
     pub async fn settle(&self, executor: &Executor<'_>) -> Result<(Vec<Doubt>, Vec<String>), Error> {
-        let Known { mut waiting, convicted, unanswered, mut excused, gave_up, .. } =
+        let Known { mut waiting, convicted, unanswered, mut excused, .. } =
             std::mem::take(&mut *self.known());
         let (mut lab, mut findings) = (Lab::new(executor, convicted), BTreeMap::new());
         let mut open = Vec::new();
@@ -180,14 +181,8 @@ impl Doubts {
             // An error without a message of its own may stand for any failure.
             let is_usual =
                 doubt.own.exposure(case).is_broken && !case.gist().is_empty() && is_among(case, &unanswered);
-            let finding = if is_usual {
-                Finding::Decided(Cause::Outage)
-            } else if doubt.has_retried(case, &gave_up) {
-                lab.convicted.push(case.clone());
-                Finding::Decided(Cause::WrongAnswer)
-            } else {
-                lab.examine(doubt, case).await?
-            };
+            let finding =
+                if is_usual { Finding::Decided(Cause::Outage) } else { lab.examine(doubt, case).await? };
             findings.insert(place, finding);
         }
         for (nth, Doubt { execution, .. }) in waiting.iter_mut().enumerate() {

@@ -50,6 +50,15 @@ impl Step {
         self.cases.iter().filter(move |it| it.state.cause() == Some(Cause::Outage) && start(it) < Some(end))
     }
 
+    /// Whether a server's error has come at a time when no case failed, until the end of `case` or else of all.
+    pub fn has_survived_status(&self, case: Option<&Case>) -> bool {
+        let end = case.map_or(Duration::MAX, |it| self.timeline.time_of(it.span.as_ref()).end);
+        let failed = self.cases.iter().filter(|it| it.state.cause().is_some());
+        let failed = Vec::from_iter(failed.map(|it| self.timeline.time_of(it.span.as_ref())));
+        let mut errors = self.timeline.turned_away().take_while(|it| it.start <= end);
+        errors.any(|error| failed.iter().all(|it| it.end < error.start || error.end < it.start))
+    }
+
     /// Whether an outage has failed a clean-up before this case, which then began with other data than it assumes.
     pub fn follows_failed_clean_up(&self, case: &Case) -> bool {
         let is_clean_up = |it: &Case| {

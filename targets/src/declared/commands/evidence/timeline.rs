@@ -60,8 +60,8 @@ pub(in crate::declared::commands) struct Exposure {
     pub follows_break: bool,
     /// Whether a server has answered its last request with an error of its own, which a fault may have caused.
     pub ends_turned_away: bool,
-    /// Whether it has gone on after several such errors until it was served, and no fault has touched it otherwise.
-    pub has_insisted: bool,
+    /// Whether any of its requests has got such an error.
+    pub is_turned_away: bool,
 }
 
 impl Timeline {
@@ -72,9 +72,19 @@ impl Timeline {
         (start <= end && end <= self.length + 2 * self.margin).then_some(start..end)
     }
 
+    /// The time of a case with this span by the wall clock, or else of the whole execution.
+    pub fn time_of(&self, span: Option<&Range<Duration>>) -> Range<Duration> {
+        span.and_then(|it| self.within(it)).unwrap_or(Duration::ZERO..Duration::MAX)
+    }
+
+    /// The times of the requests that a server has answered with an error of its own.
+    pub fn turned_away(&self) -> impl Iterator<Item = &Range<Duration>> {
+        self.samples.iter().filter(|it| it.harm.as_deref() == Some(&Harm::TurnedAway)).map(|it| &it.time)
+    }
+
     /// That of a case with these times by the wall clock, or of the whole execution.
     pub fn exposure(&self, span: Option<&Range<Duration>>) -> Exposure {
-        let time = span.and_then(|it| self.within(it)).unwrap_or(Duration::ZERO..Duration::MAX);
+        let time = self.time_of(span);
         let until_end = &self.samples[..self.samples.partition_point(|it| it.time.start <= time.end)];
         let (before, during) = until_end.split_at(until_end.partition_point(|it| it.time.end < time.start));
         let is_cut = |it: &&Sample| matches!(it.harm.as_deref(), Some(Harm::Reset | Harm::Silence));
@@ -84,7 +94,6 @@ impl Timeline {
         };
         let is_turned_away = |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway);
         let ends_turned_away = during.iter().rfind(|it| it.requests > 0).is_some_and(is_turned_away);
-        let harmed = || during.iter().filter(|it| it.harm.is_some());
         Exposure {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
@@ -92,7 +101,7 @@ impl Timeline {
             ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
             follows_break: before.iter().any(|it| it.harm.is_some()),
             ends_turned_away,
-            has_insisted: !ends_turned_away && harmed().count() > 1 && harmed().all(is_turned_away),
+            is_turned_away: during.iter().any(is_turned_away),
         }
     }
 

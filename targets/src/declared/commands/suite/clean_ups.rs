@@ -170,7 +170,7 @@ mod tests {
         };
         assert_eq!(of(&[gone, outage], true), [(Sign::Error, true), (Sign::Outage, false)]);
         assert_eq!(of(&[outage], true), [(Sign::Outage, false)]);
-        assert_eq!(of(&[gone], false), [(Sign::Error, false)], "it hangs after its error");
+        assert_eq!(of(&[gone], false), [(Sign::Error, true)], "it hangs or exits after its error");
     }
 
     #[test]

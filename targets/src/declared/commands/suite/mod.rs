@@ -66,6 +66,8 @@ pub(super) struct Case {
     pub errors: Option<Vec<String>>,
     /// Whether its clean-up has failed after it. The last break of a connection may then be the clean-up's.
     pub was_replaced: bool,
+    /// Whether it counts as an outage only because a connection has broken before it ended. A clean-up may have used that.
+    pub is_presumed_outage: bool,
     /// Whether only an experiment can tell the cause of its failure.
     pub is_doubted: bool,
 }
@@ -81,15 +83,20 @@ impl Case {
             is_assertion: None,
             errors: None,
             was_replaced: false,
+            is_presumed_outage: false,
             is_doubted: false,
         }
     }
 
     /// The first line of its last message without digits, by which failures are compared.
     pub fn gist(&self) -> String {
-        let line = self.messages.last().and_then(|it| it.trim().lines().next()).unwrap_or_default();
-        let words = line.split(|c: char| !c.is_alphanumeric());
+        let words = self.headline().split(|c: char| !c.is_alphanumeric());
         Vec::from_iter(words.filter(|it| !it.is_empty() && !it.contains(char::is_numeric))).join(" ")
+    }
+
+    /// The first line of its last message.
+    pub fn headline(&self) -> &str {
+        self.messages.last().and_then(|it| it.trim().lines().next()).unwrap_or_default()
     }
 
     /// A failure with these messages, whose cause is yet to be decided.

@@ -109,11 +109,15 @@ pub(in crate::declared::commands) fn merge(lines: &str, mut printed: Vec<Case>) 
         let is_own = |error: &&String| case.messages.iter().any(|it| it.starts_with(error.as_str()));
         case.errors = errors_of.get(&case.name).map(|all| all.iter().filter(is_own).cloned().collect());
     }
-    // A test that hangs after an error is killed before its runner gives a result.
+    // A test may hang or exit after an error, before its runner gives a result.
     for (name, errors) in errors_of.into_iter().filter(|(_, errors)| !errors.is_empty()) {
         let has_result = printed.iter().any(|it| it.name == name && it.state == State::FAILED);
         if !has_result && marks.get(&name).is_some_and(|(_, _, open)| *open > 0) {
-            printed.push(Case { errors: Some(errors.clone()), ..Case::failed(&name, errors) });
+            printed.push(Case {
+                errors: Some(errors.clone()),
+                was_replaced: true,
+                ..Case::failed(&name, errors)
+            });
         }
     }
     let is_failure = |case: &&Case| case.state == State::FAILED;

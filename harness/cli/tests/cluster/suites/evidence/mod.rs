@@ -81,6 +81,7 @@ pub fn a_clean_up_hides_no_failure() {
         run("simulated", [class, "forgets", ""], kills, 2, &[failure]);
         run("simulated", [class, "none", ""], kills, 0, &[]);
     }
+    run("simulated", ["CleansUpQuietly", "forgets", ""], kills, 0, &["only in a clean-up", "KeyError"]);
 }
 
 /// The messages do not show the status, so only the traffic tells of the outage behind the front.
@@ -91,7 +92,9 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
         ("AsksTwice", 503, "none", 0, "outage"),
         ("Reconnects", 503, "none", 2, "a status from 500 on"),
         ("IgnoresItsCleanUp", 503, "none", 2, "KeyError"),
-        ("RetriesAtAFront", 503, "forgets", 1, "with a wrong answer"),
+        ("AsksOften", 503, "none", 2, "may have ignored"),
+        ("IgnoresAStatus", 503, "none", 2, "may have ignored"),
+        ("RetriesAtAFront", 503, "forgets", 2, "may have ignored"),
         ("RetriesAtAFront", 503, "none", 0, ""),
     ] {
         let role = |port, file: &str, argument: &str| {

@@ -104,6 +104,20 @@ class CannotCleanUpAfterLookUp(CannotCleanUp):
         return dict.fromkeys(range(length))[0]
 
 
+class CleansUpQuietly(unittest.TestCase):
+    def test_keeps(self):
+        patiently(item())
+        time.sleep(1)
+        length = patiently("?")
+        try:
+            return dict.fromkeys(range(length))[0]
+        finally:
+            with contextlib.suppress(OSError, ValueError):
+                for _ in range(0 if length else 50):
+                    ask("?")
+                    time.sleep(0.1)
+
+
 def look_up():
     CannotCleanUpAfterLookUp().test_keeps()
 
@@ -203,6 +217,18 @@ class IgnoresItsCleanUp(unittest.TestCase):
         length = get("static")
         get("?")
         return {0: None}[length]
+
+
+class AsksOften(unittest.TestCase):
+    def test_adds(self):
+        lengths = [time.sleep(0.1) or get(item()) for _ in range(30)]
+        self.assertTrue(all(lengths))
+
+
+class IgnoresAStatus(Reconnects):
+    def test_adds(self):
+        lengths = [time.sleep(0.1) or self.get(item()) for _ in range(30)]
+        self.assertTrue(all(lengths))
 
 
 class RetriesAtAFront(unittest.TestCase):

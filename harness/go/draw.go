@@ -30,6 +30,14 @@ func (w *Workload[C]) generate(r request) map[string]any {
 		}
 	}
 	op := map[string]any{"f": chosen.name, "read_only": chosen.item.readOnly}
+	// The functions that draw a key may count, so they do not run for an operation that is discarded.
+	isWanted := len(r.Only) == 0
+	for _, name := range r.Only {
+		isWanted = isWanted || name == chosen.name
+	}
+	if !isWanted {
+		return op
+	}
 	if chosen.item.key != nil {
 		op["key"] = ValueOf(chosen.item.key(draw))
 	}

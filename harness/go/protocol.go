@@ -29,6 +29,7 @@ type request struct {
 	// generate
 	Seed          int64
 	Worker, Index int
+	Only          []string
 	// history and evaluate
 	Operations History
 	Name       string

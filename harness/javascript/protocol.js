@@ -56,6 +56,8 @@ function generate(defined, request) {
     return rest < 0;
   });
   const [f, { key, value, readOnly }] = chosen ?? all[all.length - 1];
+  // The functions that draw a key may count, so they do not run for an operation that is discarded.
+  if (request.only?.includes(f) === false) return { f };
   return {
     f,
     key: key?.(draw) ?? null,

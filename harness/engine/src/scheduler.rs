@@ -418,6 +418,9 @@ impl Task {
         let (own, moved): (Vec<_>, Vec<_>) =
             keys.iter().filter(|it| it.draw.worker == worker.id).partition(|it| it.node == worker.at);
         let mut missing = own.clone();
+        let mut functions = Vec::from_iter(own.iter().map(|it| it.op.f.clone()));
+        functions.sort();
+        functions.dedup();
         // A write gets another seed, because the test may rely on each value being sent once.
         let mut seeds = own.iter().filter(|it| it.op.read_only).map(|it| it.draw.seed);
         let (mut rng, mut misses) = (self.stage.seed.key(worker.id as u64, worker.index), 0);
@@ -435,7 +438,7 @@ impl Task {
             if self.stage.stop.is_stopped() || clock.now() >= self.until {
                 return;
             }
-            let Some(op) = self.generated(seed, worker.id, worker.index).await else { return };
+            let Some(op) = self.generated(seed, worker.id, worker.index, &functions).await else { return };
             if let Some(at) = missing.iter().position(|it| it.is_like(&op)) {
                 missing.swap_remove(at);
                 misses = 0;
@@ -449,7 +452,7 @@ impl Task {
 
     async fn start(&self, worker: &mut Worker, op: Operation, due: u64) {
         let Some(seed) = self.seed_of(&op) else { return self.send(worker, &op, None, due).await };
-        let Some(drawn) = self.generated(seed, worker.id, worker.index).await else { return };
+        let Some(drawn) = self.generated(seed, worker.id, worker.index, &[]).await else { return };
         self.send(worker, &drawn, Some(Draw { worker: worker.id, seed, is_repeat: false }), due).await;
     }
 
@@ -481,9 +484,9 @@ impl Task {
     }
 
     /// The operation that the client program draws. `None` if that fails, which ends the run.
-    async fn generated(&self, seed: i64, worker: usize, index: u64) -> Option<Operation> {
+    async fn generated(&self, seed: i64, worker: usize, index: u64, only: &[Arc<str>]) -> Option<Operation> {
         let via = Via { net: &*self.stage.net, slot: worker, layout: &self.stage.layout };
-        let drawn = self.own_workload()?.generate(worker, index, seed, via).await;
+        let drawn = self.own_workload()?.generate(worker, index, seed, only, via).await;
         drawn.inspect_err(|e| self.stage.stop.stop(&e.to_string())).ok()
     }
 
@@ -499,7 +502,7 @@ impl Task {
         // They take turns, or a frequent one would crowd out the others.
         let wanted = &owed[(worker + index as usize / 2).checked_rem(owed.len())?];
         for seed in (0..REDRAWS_MAX).map(|attempt| first ^ attempt) {
-            let drawn = self.generated(seed, worker, index).await?;
+            let drawn = self.generated(seed, worker, index, std::slice::from_ref(wanted)).await?;
             if drawn.f == *wanted {
                 return Some((drawn, Draw { worker, seed, is_repeat: false }));
             }

@@ -41,7 +41,8 @@ public final class Operation {
     return this;
   }
 
-  static Map<String, Object> generate(List<Operation> all, Draw draw) {
+  static Map<String, Object> generate(List<Operation> all, Value request) {
+    var draw = new Draw(request);
     double rest = draw.nextDouble() * all.stream().mapToDouble(it -> it.weight).sum();
     var others = all.iterator();
     Operation chosen;
@@ -49,6 +50,10 @@ public final class Operation {
       chosen = others.next();
       rest -= chosen.weight;
     } while (rest >= 0 && others.hasNext());
+    // The functions that draw a key may count, so they do not run for an operation that is discarded.
+    if (!request.get("only", List.of(chosen.name)).asList().contains(Value.of(chosen.name))) {
+      return Map.of("f", chosen.name);
+    }
     Value key = Value.of(chosen.key.apply(draw));
     Value value = Value.of(chosen.value.apply(draw));
     return Map.of("f", chosen.name, "key", key, "value", value, "read_only", chosen.readOnly);

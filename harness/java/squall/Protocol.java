@@ -56,7 +56,7 @@ final class Protocol<C> {
         hello = request;
         Output.send(greeting());
       }
-      case "generate" -> reply(request, ok(Operation.generate(workload.draws, new Draw(request))));
+      case "generate" -> reply(request, ok(Operation.generate(workload.draws, request)));
       case "init", "step" -> reply(request, ok(workload.model.statesAfter(request)));
       case "open" -> {
         processes.put(process, new ClientProcess<>(workload));

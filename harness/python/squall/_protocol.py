@@ -312,6 +312,9 @@ def _generate(request: Message) -> Message:
     draw.worker, draw.index = request["worker"], request["index"]
     weights = [drawn.weight for _, drawn in registry.operations.values()]
     [f] = draw.choices(list(registry.operations), weights)
+    # The functions that draw a key may count, so they do not run for an operation that is discarded.
+    if f not in request.get("only", [f]):
+        return {"f": f}
     _, drawn = registry.operations[f]
     key, value = (make and make(draw) for make in (drawn.key, drawn.value))
     return {"f": f, "key": key, "value": value, "read_only": drawn.read_only}

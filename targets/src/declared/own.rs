@@ -231,8 +231,19 @@ async fn pause(begun: Instant) {
 
 #[async_trait]
 impl OwnWorkload for Part {
-    async fn generate(&self, worker: usize, index: u64, seed: i64, via: Via<'_>) -> Result<Operation, Error> {
-        let (clients, request) = (self.clients()?, json!({"worker": worker, "index": index, "seed": seed}));
+    async fn generate(
+        &self,
+        worker: usize,
+        index: u64,
+        seed: i64,
+        only: &[Arc<str>],
+        via: Via<'_>,
+    ) -> Result<Operation, Error> {
+        let (clients, mut request) =
+            (self.clients()?, json!({"worker": worker, "index": index, "seed": seed}));
+        if !only.is_empty() {
+            request["only"] = json!(only);
+        }
         let mut why = String::new();
         for _ in 0..TRIES {
             match self.draw(&request, via).await {

@@ -17,7 +17,7 @@ const ONE_IN_ON_A_NODE: u32 = 5;
 const GAPS: u32 = 6;
 const ANSWERS_MAX: u32 = 600;
 /// For so long after a fault, one node may still be starting while others answer.
-const WARMING: Duration = Duration::from_secs(5);
+pub(super) const WARMING: Duration = Duration::from_secs(5);
 
 /// For each node, its unanswered operations and all of them.
 #[derive(Debug, Default)]

@@ -9,8 +9,9 @@ use squall_facts::notes::UNSTEADY;
 use squall_history::Value;
 
 use super::criteria::Attempt;
-use super::odds::Odds;
+use super::odds::{Odds, names_a_failing_server};
 use super::recovery::{ROUND_TIME, Recovery};
+use super::silences::WARMING;
 use super::{ActiveRun, FINAL_LIMIT_MIN};
 use crate::Error;
 use crate::described::UNTESTED;
@@ -82,6 +83,8 @@ pub(super) struct StuckKeys {
     dropped: usize,
     /// The owed keys that the workload did not draw again.
     undrawn: Vec<Unanswered>,
+    /// For each function without keys, how often it got no answer long after a fault while its node served, and the last error.
+    keyless: BTreeMap<Arc<str>, (u32, String)>,
     /// The errors of each function between the start and the first fault. A library may raise one for a missing key.
     usual: BTreeMap<Arc<str>, Odds>,
 }
@@ -111,16 +114,28 @@ impl StuckKeys {
     /// before the first, that it has served this function.
     pub fn add(&mut self, op: &Operation, attempt: Attempt, (reply, error): (Reply, &str), has_served: bool) {
         let Attempt { node, draw: Some(draw), .. } = attempt else { return };
-        let is_usual = || self.usual.get(&op.f).is_some_and(|it| it.is_familiar(error));
+        let odds = self.usual.get(&op.f);
+        let is_familiar = || odds.is_some_and(|it| it.is_familiar(error));
         let is_answer = match reply {
             Reply::Answer => true,
-            Reply::Refusal => !op.read_only || is_usual(),
-            Reply::Outage => is_usual(),
+            Reply::Refusal => !op.read_only || is_familiar(),
+            Reply::Outage => odds.is_some_and(|it| it.is_usual(error)),
             Reply::Timeout => false,
         };
+        // An error that was rare before the first fault may be a right answer for a few keys.
+        let may_be_right = reply == Reply::Outage && is_familiar() && !names_a_failing_server(error, op);
+        let reply = if may_be_right { Reply::Refusal } else { reply };
         if attempt.is_calm {
-            if has_served && reply != Reply::Answer {
+            if reply == Reply::Answer {
+                self.usual.entry(op.f.clone()).or_default().add_success();
+            } else if has_served {
                 self.usual.entry(op.f.clone()).or_default().add_failure(error, true);
+            }
+        } else if !is_answer && op.key.is_nil() && (!op.read_only || op.value.is_nil()) {
+            let is_late = has_served && attempt.quiet_since.is_some_and(|it| it.elapsed() > WARMING);
+            if is_late && reply != Reply::Refusal {
+                let (count, last) = self.keyless.entry(op.f.clone()).or_default();
+                (*count, *last) = (*count + 1, error.to_owned());
             }
         } else if !is_answer {
             let (op, error) = (op.clone(), error.to_owned());
@@ -141,10 +156,6 @@ impl StuckKeys {
 
     fn insert(&mut self, mut key: Unanswered) {
         let subject = subject(&key.op, key.node);
-        // The function as a whole has its own criteria.
-        if (&subject.2, &subject.3) == (&Value::Nil, &Value::Nil) {
-            return;
-        }
         self.failures += 1;
         key.order = self.failures;
         key.count += self.keys.get(&subject).map_or(0, |it| it.count);
@@ -215,11 +226,21 @@ impl ActiveRun<'_> {
 
     /// Names the keys that are still `refused`, and those that were not tried again.
     fn warn_of_keys(&self, refused: &[Unanswered]) {
-        let (dropped, undrawn) = self.deployment.criteria.with_keys(|it| (it.dropped, it.undrawn.clone()));
+        let (dropped, undrawn, keyless) =
+            self.deployment.criteria.with_keys(|it| (it.dropped, it.undrawn.clone(), it.keyless.clone()));
         for keys in by_function(refused) {
             self.note("warning", self.describe_keys(&keys, "is still refused after healing"));
         }
         self.warn_of_untried(&undrawn, "the workload did not draw that key any more");
+        // Such failures may be too rare for the rounds of the whole function.
+        for (f, (count, error)) in keyless.iter().filter(|(_, (count, _))| *count > 1) {
+            let text = format!(
+                "{UNTESTED}whether each `{f}` is answered again: {count} got no answer more than {} s after a fault had ended \
+                 (the last: {error}); give it a `key`, so that squall can repeat those",
+                WARMING.as_secs()
+            );
+            self.note("warning", text);
+        }
         if dropped > 0 {
             let text = format!(
                 "{UNTESTED}the recovery of some keys, because over {KEYS_MAX} got no answer; use fewer keys, or a lower `rate`"
@@ -303,7 +324,8 @@ mod tests {
     #[test]
     fn only_the_errors_of_a_node_that_has_started_are_usual() {
         assert_eq!(owed("r1? | r2? r3-"), [2, 3]);
-        assert!(owed("r1! | r2? r3-").is_empty());
+        assert!(owed("r0+ r1! r0+ r1! r0+ r1! r0+ | r2? r3-").is_empty());
+        assert_eq!(owed("r0+ r1! r1! r1! r0+ | r2? r3-"), [2]);
         assert!(owed("w1- w1-").is_empty());
     }
 

@@ -204,6 +204,12 @@ impl Suite {
         // The weights are 3, 1 and 1.
         let counts = (distinct("add", "value"), distinct("echo", "key"));
         assert!(matches!(counts, (260..340, 70..130)), "{counts:?}");
+        for (n, whole) in (0..20).zip(&drawn) {
+            let request = json!({"type": "generate", "seed": i64::MAX - n * 7919, "worker": n % 4, "index": n / 4, "only": ["echo"]});
+            let op = self.client.ask(0, request).1["value"].take();
+            assert_eq!((&op["f"], &op["key"]), (&whole["f"], &whole["key"]));
+            assert!(op["f"] != "add" || op["value"].is_null(), "a discarded operation has drawn {op}");
+        }
     }
 
     fn model(&mut self) {

@@ -1,5 +1,6 @@
 """Writes and reads, with a timeout that is shorter than squall's."""
 
+import itertools
 import sys
 import time
 
@@ -46,7 +47,31 @@ if sys.argv[1].startswith("keys-"):
         look_up(node, f"row{op.key}={op.value}")
 
 
-if sys.argv[1] == "sessions":
+if sys.argv[1] == "unseen-keys":
+    PAGES = itertools.cycle(range(200))
+
+    @squall.operation(read_only=True, weight=4)
+    def browse(node, op):
+        try:
+            ask(node, f"page{next(PAGES)}")
+        except (squall.Fail, squall.Info) as error:
+            raise squall.Fail("HTTP 503") from error
+
+
+if sys.argv[1] == "sessions-counted":
+    IDS = itertools.count()
+
+    @squall.operation(value=lambda draw: next(IDS))
+    def order(node, op):
+        ask(node, op.value)
+
+    @squall.final
+    def audit(node, history):
+        sent = history.of("order", "ok", "fail", "info")
+        squall.always("each drawn order was sent", len(sent) == next(IDS))
+
+
+if sys.argv[1].startswith("sessions"):
 
     @squall.operation(key=lambda draw: int(time.monotonic()), read_only=True)
     def resume(node, op):

@@ -21,7 +21,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 22] = [
+const CASES: [Case; 25] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -191,6 +191,30 @@ const CASES: [Case; 22] = [
         words: "`recovery_limit` ended before its turn",
     },
     Case {
+        name: "names_a_cached_error_that_came_once_before",
+        fronts: 1,
+        habit: "keys-hiccup",
+        step: LATE_KILL,
+        code: 0,
+        words: "is still refused after healing",
+    },
+    Case {
+        name: "names_a_function_whose_keys_it_cannot_see",
+        fronts: 1,
+        habit: "unseen-keys",
+        step: "{at: 0s, fault: kill, on: db, for: 100ms}",
+        code: 0,
+        words: "s after a fault had ended",
+    },
+    Case {
+        name: "draws_no_value_that_it_does_not_send",
+        fronts: 1,
+        habit: "sessions-counted",
+        step: "{at: 1s, fault: kill, on: db, for: 2s}",
+        code: 0,
+        words: "did not draw that key any more",
+    },
+    Case {
         name: "of_an_upgrade_waits_for_a_slow_probe",
         fronts: 0,
         habit: "slow-probe",
@@ -276,7 +300,7 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     } else if habit.starts_with("starts-once") {
         target += "vary: {leave_out: [kill]}\n";
     }
-    let rate = if habit == "keys-slow" { 300 } else { 20 };
+    let rate = if ["keys-slow", "unseen-keys"].contains(&habit) { 300 } else { 20 };
     let campaign = format!(
         "provider: simulated\nseed: 1\nrate: {rate}\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"
     );

@@ -1,5 +1,6 @@
 """A database with checksums, or a front whose health depends on it. The arguments are the part, the database's address and a habit."""
 
+import itertools
 import os
 import signal
 import socket
@@ -42,10 +43,13 @@ class Database:
 
 #: The keys that have failed, each with the time until which it will.
 STUCK = {}
+PAGES = itertools.count()
 
 
 def forward(request):
     key = request.partition(b"=")[0]
+    if HABIT == "keys-hiccup" and key.startswith(b"page") and next(PAGES) == 1:
+        return b""
     if HABIT == "keys-slow" and STUCK.pop(key, None):
         time.sleep(0.4)
     if STUCK.get(key, 0) > time.monotonic():

@@ -25,6 +25,21 @@ pub struct Gaps {
     pub counted_spin: bool,
 }
 
+/// The refused attempts to set an extended attribute, from a run's folder. They are among [`Gaps::refused`] too.
+pub fn refused_attributes(dir: &Path) -> Vec<String> {
+    let stored = std::fs::read(dir.join(FILE)).ok().and_then(|it| serde_json::from_slice::<Stored>(&it).ok());
+    stored.unwrap_or_default().attributes
+}
+
+/// What the file holds.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Stored {
+    #[serde(flatten)]
+    gaps: Gaps,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    attributes: Vec<String>,
+}
+
 impl Gaps {
     /// Reads them from a run's folder. A run that was not simulated has none.
     pub fn of(dir: &Path) -> Gaps {
@@ -38,21 +53,29 @@ impl Gaps {
             Err(e) => unreadable(&e),
         }
     }
+}
 
-    pub(crate) fn met_by(kernel: &Kernel) -> Gaps {
-        let texts = |refused| {
-            kernel.uses.all().iter().filter(|u| u.refused == refused).map(|u| describe(kernel, u)).collect()
+impl Stored {
+    pub fn met_by(kernel: &Kernel) -> Stored {
+        let texts = |is_meant: fn(&Use) -> bool| {
+            kernel.uses.all().iter().filter(|it| is_meant(it)).map(|it| describe(kernel, it)).collect()
         };
-        Gaps {
-            unsupported: texts(false),
-            refused: texts(true),
+        let gaps = Gaps {
+            unsupported: texts(|it| !it.refused),
+            refused: texts(|it| it.refused),
             hardware_random: kernel.cpuid.exposed && UNCONTROLLED == Uncontrolled::RandomNumbers,
             counted_spin: kernel.has_counted_spin(),
+        };
+        Stored {
+            gaps,
+            attributes: texts(|it| {
+                matches!(it.call, numbers::SETXATTR | numbers::LSETXATTR | numbers::FSETXATTR)
+            }),
         }
     }
 
-    pub(crate) fn keep(&self, dir: &Path) -> io::Result<()> {
-        if *self == Gaps::default() {
+    pub fn keep(&self, dir: &Path) -> io::Result<()> {
+        if self.gaps == Gaps::default() {
             return Ok(());
         }
         // A file that a full disk has cut short would be read as an unsupported call.

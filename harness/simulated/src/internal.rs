@@ -1,6 +1,7 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::disk::{FileLoss, Loss};
+pub use crate::gaps::refused_attributes;
 pub use crate::halt::{Culprit, Halt};
 pub use crate::recording::Recording;
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};

@@ -18,7 +18,7 @@ use crate::birth::{self, Inherited, Placement};
 use crate::calls::Writer;
 use crate::disk::{self, Answer, Question};
 use crate::fence::Fence;
-use crate::gaps::Gaps;
+use crate::gaps::Stored;
 use crate::halt::{Culprit, Halt};
 use crate::limits::{Exceeded, Limits};
 use crate::memory::{self, State};
@@ -162,7 +162,7 @@ impl<'a> World<'a> {
         around: &mut Surroundings,
     ) -> Result<Finished, Failed> {
         *around = std::mem::take(self.files.surroundings());
-        let gaps = Gaps::met_by(&self.state.kernel).keep(dir);
+        let gaps = Stored::met_by(&self.state.kernel).keep(dir);
         if status.is_ok() {
             self.halt = Halt::at_end(&self.state.kernel);
         }

@@ -4,10 +4,11 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use squall_checkers::{Valid, Verdict};
+use squall_facts::UNTESTED;
 use squall_history::History;
 use squall_reports::Facts;
 use squall_reports::internal::MAY_NOT_REPEAT;
-use squall_simulated::internal::{Halt, hardware_random, real_counter};
+use squall_simulated::internal::{Halt, hardware_random, real_counter, refused_attributes};
 use squall_simulated::{Gaps, Inputs, Summary};
 
 const CHECK: &str = "simulation";
@@ -23,6 +24,9 @@ pub(super) struct Simulated {
     /// As in [`Gaps`].
     pub unsupported: Vec<String>,
     refused: Vec<String>,
+    /// The refused calls for extended attributes, which few programs can do without once they use them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    attributes: Vec<String>,
     counted_spin: bool,
     /// The programs that could draw the processor's random numbers.
     hardware_random: Vec<String>,
@@ -45,6 +49,7 @@ impl Simulated {
             hash,
             unsupported,
             refused,
+            attributes: refused_attributes(dir),
             counted_spin,
             hardware_random,
             real_counter,
@@ -68,9 +73,12 @@ impl Simulated {
 pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
     facts.hash.clone_from(&gaps.hash);
     let mut own = Verdict::valid(CHECK);
-    if !gaps.unsupported.is_empty() {
+    let is_violated = verdicts.iter().any(|verdict| verdict.valid == Valid::No);
+    let missing =
+        if gaps.unsupported.is_empty() && is_violated { &gaps.attributes } else { &gaps.unsupported };
+    if !missing.is_empty() {
         verdicts.clear();
-        let list = gaps.unsupported.join("; ");
+        let list = missing.join("; ");
         own = Verdict::unknown(CHECK, format!("not simulated: {list}; use the provider `local`"));
         own.warnings.extend(facts.error.take().map(|error| format!("perhaps as a consequence: {error}")));
     } else if let Some(halt) = &gaps.halt {
@@ -80,6 +88,10 @@ pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verd
     let failed = facts.error.is_some() || verdicts.iter().any(|verdict| verdict.valid != Valid::Yes);
     if failed {
         own.warnings.extend(refusals(gaps));
+    } else if let Some(call) = gaps.attributes.first().filter(|_| missing.is_empty()) {
+        own.warnings.push(format!(
+            "{UNTESTED}extended attributes, because the simulation refused {call}; use the provider `local`"
+        ));
     }
     let drawing = (!gaps.hardware_random.is_empty()).then(|| {
         format!(

@@ -118,8 +118,8 @@ fn refused() {
         let script = format!("import os, time; time.sleep(0.5); os.setxattr('.', '{name}', b'')");
         let role = json!({"command": ["python3", "-S", "-c", script], "ready": {"command": ["true"]}});
         project.write("target.yaml", json!({"name": "app", "roles": {"blobs": role}}).to_string());
-        let said = project.ends_with(1, RUN).stderr;
-        let named = said.lines().find(|line| line.contains("refused setxattr"));
+        let said = project.ends_with(if is_named { 2 } else { 1 }, RUN).stderr;
+        let named = said.lines().find(|line| line.contains("not simulated: setxattr"));
         assert_eq!(named.map(|line| line.contains(" on blobs at ")), is_named.then_some(true), "{said}");
     }
 }

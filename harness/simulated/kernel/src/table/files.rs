@@ -46,4 +46,4 @@ pub(super) const ROWS: &[Rows] = &[
     unsupported(&[OPEN_TREE, MOVE_MOUNT, FSOPEN, FSCONFIG, FSMOUNT, FSPICK]),
 ];
 
-const NO_ATTRIBUTES: &str = "as on file systems without extended attributes; a run that fails names a program that has tried to set one";
+const NO_ATTRIBUTES: &str = "as on file systems without extended attributes; once a program has tried to set one in `user`, a violation is only `unknown`";

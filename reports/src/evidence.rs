@@ -53,7 +53,9 @@ fn phrase(key: &str, value: &Json) -> Option<String> {
         ("programs_ended", Some(n), _) => format!("{} terminated", counted(n, "program")),
         ("nodes_restarted", Some(n), _) => format!("{} restarted", counted(n, "node")),
         ("nodes_stopped", Some(n), _) => format!("{} stopped", counted(n, "node")),
-        ("nodes_that_gave_up", Some(0), _) | ("had_to_be_killed", _, Json::Bool(false)) => return None,
+        ("nodes_that_gave_up" | "had_to_be_killed", Some(0), _)
+        | ("had_to_be_killed", _, Json::Bool(false)) => return None,
+        ("had_to_be_killed", Some(n), _) => format!("{n} had to be killed"),
         ("nodes_that_gave_up", Some(n), _) => {
             format!("{} exited and had to be restarted", counted(n, "node"))
         }
@@ -138,6 +140,7 @@ mod tests {
         assert_eq!(told(strobe), "n2: clock changed, no offset at the end");
         let kill = json!({"gone": true, "nodes_restarted": 1, "programs_ended": 3, "seen_by": "the kernel"});
         assert_eq!(told(kill), "1 node restarted; 3 programs terminated; observed by the kernel");
+        assert_eq!([0, 2].map(|it| told(json!({"had_to_be_killed": it}))), ["", "2 had to be killed"]);
         let cut = json!({"leader_changed": true, "links_cut": 4, "packets_dropped": 12_345});
         assert_eq!(told(cut), "the leader changed; 4 links cut; 12,345 packets dropped");
         assert_eq!(told(json!({"gone": false, "programs_ended": 0})), "gone no; 0 programs terminated");

@@ -130,7 +130,9 @@ pub(super) fn sentence(
     match (injections, untested) {
         (0, _) => clauses.push("needs no fault".to_owned()),
         (_, 0) => {}
-        (_, more) => clauses.push(format!("has {} without an experiment", counted(more as u64, "fault"))),
+        (_, more) => {
+            clauses.push(format!("has {} that no experiment has left out yet", counted(more as u64, "fault")))
+        }
     }
     if inert > 0 {
         clauses.push(format!("has {} without an effect", counted(inert as u64, "more fault")));

@@ -9,7 +9,7 @@ pub const HEAD: usize = 12;
 pub struct Statuses {
     /// Replies with 502, 503 or 504, by which a server says that it cannot reach what is behind it.
     pub outages: u64,
-    /// Replies with 500, which may mean the same.
+    /// Other replies from 500 on, which may mean the same, or a full disk. 501 and 505 are about the request.
     pub errors: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
@@ -39,7 +39,9 @@ impl Statuses {
                 let is_outage = matches!(status, [b'5', b'0', b'2'..=b'4', ..]);
                 self.ports = if is_outage { ports } else { [0; 2] };
                 self.outages += u64::from(is_outage);
-                self.errors += u64::from(matches!(status, [b'5', b'0', b'0', ..]));
+                self.errors += u64::from(
+                    !is_outage && status.starts_with(b"5") && !matches!(status, [_, b'0', b'1' | b'5', ..]),
+                );
                 self.others += u64::from(!is_outage);
             }
             _ => self.others += u64::from(ports != self.ports),
@@ -61,6 +63,8 @@ mod tests {
             (1, "HTTP/1.0 500", [1, 1, 2]),
             (1, "HTTP 503", [1, 1, 3]),
             (1, "", [1, 1, 3]),
+            (1, "HTTP/1.1 507", [1, 2, 4]),
+            (1, "HTTP/1.1 501", [1, 2, 5]),
         ] {
             seen.add([80, port], head.as_bytes());
             assert_eq!(seen.numbers(), expected, "{head}");

@@ -1,7 +1,7 @@
 //! Runs one test command, and records it as an operation.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error, Operation, Stop};
 use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 
-use super::evidence::{Disturbance, Timeline, Watcher};
+use super::evidence::{Disturbance, Failures, Timeline, Watcher};
 use super::outcome::{Reader, Traces, first_words};
 use super::plan::{Kind, TestCommand};
 use super::reporters::Reporters;
@@ -102,17 +102,16 @@ impl Execution {
 
     /// Whether a fault has touched one of its connections.
     pub fn is_broken(&self) -> bool {
-        self.timeline.as_ref().is_some_and(|it| it.exposure(None).is_broken)
+        self.timeline.as_ref().is_some_and(|it| it.is_harmed())
     }
 
     /// Whether an outage may have ended it between a change and its clean-up.
     pub fn is_cut_short(&self) -> bool {
         let Some(timeline) = self.timeline.as_ref().filter(|it| it.requests() > 0) else { return false };
         // A clean-up may also ignore its errors.
-        let seen = timeline.exposure(None);
         self.has_outage()
-            || seen.ends_broken
-            || seen.is_turned_away
+            || timeline.exposure(None).ends_broken
+            || timeline.turned_away().next().is_some()
             || self.ended != Ended::Passed && self.is_broken()
     }
 
@@ -162,8 +161,8 @@ pub(super) struct Executor<'a> {
     /// The number of executions of each slot. The last slot is that of `anytime_` commands.
     executions: Vec<AtomicU32>,
     reporters: Option<Reporters>,
-    /// Whether an execution has passed before the faults although it got a reset.
-    has_usual_resets: AtomicBool,
+    /// What executions have got that passed before the faults.
+    usual: Mutex<Failures>,
     /// The commands that were cut short, and have not run undisturbed since.
     untidy: Mutex<BTreeSet<String>>,
     hidden: super::hidden::Told,
@@ -189,7 +188,7 @@ impl<'a> Executor<'a> {
             whole,
             executions,
             reporters: None,
-            has_usual_resets: false.into(),
+            usual: Mutex::default(),
             untidy: Mutex::default(),
             hidden: Default::default(),
         }
@@ -315,8 +314,7 @@ impl<'a> Executor<'a> {
             .as_ref()
             .filter(|it| it.needs_evidence())
             .and_then(|_| TestLinks::of(on, self.test.on.as_ref().map(|_| node)));
-        let mut watcher =
-            links.map(|links| Watcher::new(on, links, host, self.has_usual_resets.load(Ordering::Relaxed)));
+        let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual()));
         // The checks of a client's workload refuse operations that they do not know.
         let invoked = (!self.whole.has_client() && command.kind != Kind::Control)
             .then(|| self.invoke(slot, index, node, &command.name));
@@ -411,14 +409,18 @@ impl<'a> Executor<'a> {
         Ok(Some(execution))
     }
 
+    fn usual(&self) -> MutexGuard<'_, Failures> {
+        self.usual.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn untidy(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.untidy.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn learn_from(&self, name: &str, execution: &Execution) {
         let Some(timeline) = &execution.timeline else { return };
-        if execution.ended == Ended::Passed && timeline.has_resets && !self.on.was_harmed() {
-            self.has_usual_resets.store(true, Ordering::Relaxed);
+        if execution.ended == Ended::Passed && !self.on.was_harmed() {
+            self.usual().add(timeline.failures);
         }
         if execution.is_cut_short() {
             self.untidy().insert(name.to_owned());

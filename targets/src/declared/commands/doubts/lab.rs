@@ -192,7 +192,7 @@ impl<'a> Lab<'a> {
             return Ok(Finding::Decided(Cause::WrongAnswer));
         }
         Ok(Finding::Open(if doubt.own.exposure(case).ends_turned_away {
-            "its last request got a status from 500 on; if it checks for that, let its message show the status"
+            "its last request got a status from 500 on; if it checks for that, let its message show the status, and list that under `outage` unless it is 502, 503 or 504"
         } else if doubt.may_have_ignored_status(case) {
             "a status from 500 on preceded it, which the test may have ignored"
         } else {

@@ -178,9 +178,12 @@ impl Doubts {
             )
         });
         for (place, doubt, case) in open {
-            // An error without a message of its own may stand for any failure.
+            // An error without a message of its own may stand for any failure. So may the error of a test that reads a
+            // server's error like an answer, once it has got a real one.
+            let seen = doubt.own.exposure(case);
+            let has_got_over = seen.is_turned_away && !seen.ends_turned_away;
             let is_usual =
-                doubt.own.exposure(case).is_broken && !case.gist().is_empty() && is_among(case, &unanswered);
+                seen.is_broken && !has_got_over && !case.gist().is_empty() && is_among(case, &unanswered);
             let finding =
                 if is_usual { Finding::Decided(Cause::Outage) } else { lab.examine(doubt, case).await? };
             findings.insert(place, finding);

@@ -9,6 +9,6 @@ mod watch;
 mod weigh;
 
 pub(super) use outages::{Disturbance, Grace, Outage, Shift};
-pub(super) use timeline::{Exposure, Timeline};
+pub(super) use timeline::{Exposure, Failures, Timeline};
 pub(super) use watch::Watcher;
 pub(super) use weigh::weigh;

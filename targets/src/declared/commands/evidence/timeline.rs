@@ -28,6 +28,28 @@ pub(super) struct Sample {
     pub requests: u64,
     pub has_answer: bool,
     pub harm: Option<Box<Harm>>,
+    /// Whether it has got a server's error of a kind that the suite also gets without faults. That may be an outage too.
+    pub has_usual_error: bool,
+}
+
+/// The failures that connections have had, whatever the reason.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::declared::commands) struct Failures {
+    /// Whether one was refused or reset.
+    pub resets: bool,
+    /// The kinds of [`squall_cluster::connections::Statuses`].
+    pub outages: bool,
+    pub errors: bool,
+}
+
+impl Failures {
+    pub fn add(&mut self, Failures { resets, outages, errors }: Failures) {
+        *self = Failures {
+            resets: self.resets | resets,
+            outages: self.outages | outages,
+            errors: self.errors | errors,
+        };
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -41,9 +63,8 @@ pub(in crate::declared::commands) struct Timeline {
     pub length: Duration,
     /// Whether there was traffic while a fault was active.
     pub has_met_fault: bool,
-    /// Whether a connection was refused or reset, or a server has reported an error of its own, whatever the reason.
-    pub has_resets: bool,
-    /// Whether one to a running node was reset while in use, perhaps between a request and its reply.
+    pub failures: Failures,
+    /// Whether a connection to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
 }
 
@@ -77,7 +98,12 @@ impl Timeline {
         span.and_then(|it| self.within(it)).unwrap_or(Duration::ZERO..Duration::MAX)
     }
 
-    /// The times of the requests that a server has answered with an error of its own.
+    /// Whether a fault has touched any connection.
+    pub fn is_harmed(&self) -> bool {
+        self.samples.iter().any(|it| it.harm.is_some())
+    }
+
+    /// The times of the requests that a server has answered with an unusual error of its own.
     pub fn turned_away(&self) -> impl Iterator<Item = &Range<Duration>> {
         self.samples.iter().filter(|it| it.harm.as_deref() == Some(&Harm::TurnedAway)).map(|it| &it.time)
     }
@@ -92,12 +118,13 @@ impl Timeline {
         let is_last = |cut: &Sample| {
             during.iter().all(|it| !it.has_answer || it.node == cut.node && it.time.end < cut.time.end)
         };
-        let is_turned_away = |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway);
+        let is_turned_away =
+            |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway) || it.has_usual_error;
         let ends_turned_away = during.iter().rfind(|it| it.requests > 0).is_some_and(is_turned_away);
         Exposure {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
-            is_broken: during.iter().any(|it| it.harm.is_some()),
+            is_broken: during.iter().any(|it| it.harm.is_some() || it.has_usual_error),
             ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
             follows_break: before.iter().any(|it| it.harm.is_some()),
             ends_turned_away,
@@ -125,9 +152,12 @@ impl Timeline {
     }
 
     /// Notes that this node has just answered its last request with an error of its own.
-    pub(super) fn turn_away(&mut self, node: usize) {
-        let request = self.samples.iter_mut().rfind(|it| it.node == node && it.requests > 0);
-        request.into_iter().for_each(|it| _ = it.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)));
+    pub(super) fn turn_away(&mut self, node: usize, is_usual: bool) {
+        match self.samples.iter_mut().rfind(|it| it.node == node && it.requests > 0) {
+            Some(request) if is_usual => request.has_usual_error = true,
+            Some(request) => _ = request.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)),
+            None => {}
+        }
     }
 
     /// The bytes of its requests before a time of the wall clock.
@@ -162,6 +192,7 @@ mod tests {
             requests: 1,
             has_answer: event != 'A',
             harm: (event == 'A').then(|| Box::new(Harm::Reset)),
+            has_usual_error: false,
         };
         let samples = (0..).zip(events.chars()).map(sample).collect();
         Timeline { samples, length: at(9), ..Timeline::default() }

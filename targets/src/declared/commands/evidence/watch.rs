@@ -7,7 +7,7 @@ use squall_engine::described::{LinkReading, TestLinks, Timer};
 use squall_engine::{Deployment, Error};
 
 use super::outages::Disturbance;
-use super::timeline::{Harm, Sample, Timeline};
+use super::timeline::{Failures, Harm, Sample, Timeline};
 
 /// The interval between looks doubles within these bounds while nothing happens.
 const INTERVALS: (Duration, Duration) = (Duration::from_micros(500), Duration::from_millis(16));
@@ -33,14 +33,14 @@ pub(in crate::declared::commands) struct Watcher<'a> {
     links: TestLinks<'a>,
     peers: Vec<Peer>,
     begun: Instant,
-    /// Whether this command also gets resets, or errors of a server, without any fault.
-    has_usual_resets: bool,
+    /// What the test also gets without any fault.
+    usual: Failures,
     requests: u64,
     timeline: Timeline,
 }
 
 impl<'a> Watcher<'a> {
-    pub fn new(on: &'a Deployment, links: TestLinks<'a>, host: &dyn Node, has_usual_resets: bool) -> Self {
+    pub fn new(on: &'a Deployment, links: TestLinks<'a>, host: &dyn Node, usual: Failures) -> Self {
         let peer = |&node: &usize| Peer {
             node,
             reading: links.read(node),
@@ -56,7 +56,7 @@ impl<'a> Watcher<'a> {
             ..Timeline::default()
         };
         let peers = links.nodes.iter().map(peer).collect();
-        Watcher { on, links, peers, begun: Instant::now(), has_usual_resets, requests: 0, timeline }
+        Watcher { on, links, peers, begun: Instant::now(), usual, requests: 0, timeline }
     }
 
     /// What faults have done to the connections to a node since the last look.
@@ -66,7 +66,7 @@ impl<'a> Watcher<'a> {
         let is_hindered = new.hindered > old.hindered;
         if !self.on.was_harmed() {
             None
-        } else if new.resets > old.resets && (has_fault || is_hindered || !self.has_usual_resets) {
+        } else if new.resets > old.resets && (has_fault || is_hindered || !self.usual.resets) {
             Some(Harm::Reset)
         } else if was_killed || is_held && !is_used && new.requests == old.requests && !is_hindered {
             // The connections of a process that dies are closed in good order.
@@ -107,13 +107,12 @@ impl<'a> Watcher<'a> {
             has_traffic |= new != old;
             self.requests += requests;
             let (now, then) = (new.statuses, old.statuses);
-            let has_server_error = now.outages > then.outages || now.errors > then.errors;
-            self.timeline.has_resets |= new.resets > old.resets || has_server_error;
-            let is_of_fault = has_server_error
-                && self.on.was_harmed()
-                && (self.on.signals.has_fault() || !self.has_usual_resets);
-            *is_turning_away =
-                now.others == then.others && (*is_turning_away || is_of_fault && now.outages > then.outages);
+            let (outages, errors) = (now.outages > then.outages, now.errors > then.errors);
+            self.timeline.failures.add(Failures { resets: new.resets > old.resets, outages, errors });
+            let has_server_error = (outages || errors) && self.on.was_harmed();
+            let is_unusual = outages && !self.usual.outages || errors && !self.usual.errors;
+            let is_of_fault = has_server_error && (is_unusual || self.on.signals.has_fault());
+            *is_turning_away = now.others == then.others && (*is_turning_away || is_of_fault && outages);
             if new != old || harm.is_some() {
                 self.timeline.samples.push(Sample {
                     time: time.clone(),
@@ -121,10 +120,11 @@ impl<'a> Watcher<'a> {
                     requests,
                     has_answer: has_answer && !*is_turning_away,
                     harm,
+                    has_usual_error: false,
                 });
             }
-            if is_of_fault {
-                self.timeline.turn_away(*node);
+            if has_server_error {
+                self.timeline.turn_away(*node, !is_of_fault);
             }
         }
         self.timeline.length = time.end;

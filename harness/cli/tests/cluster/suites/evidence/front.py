@@ -15,5 +15,6 @@ while True:
             database.sendall(request)
             length = database.recv(99)
         status = b"200" if length or request == b"static" else sys.argv[1].encode()
+        status = {b"error": b"500", b"closed": b"503"}.get(request, status)
         peer.sendall(b"HTTP/1.0 %s -\r\n\r\n" % status)
         peer.sendall(length or b"-1")

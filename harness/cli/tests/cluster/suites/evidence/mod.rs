@@ -89,6 +89,9 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
     for (class, status, bug, code, text) in [
         ("AsksAFront", 503, "none", 0, "around outages"),
         ("AsksAFront", 500, "none", 2, "a status from 500 on"),
+        ("AsksAFront", 507, "none", 2, "a status from 500 on"),
+        ("ExpectsAnError", 503, "starts-slowly", 0, "around outages"),
+        ("ExpectsMaintenance", 503, "starts-slowly", 2, "a status from 500 on"),
         ("AsksTwice", 503, "none", 0, "outage"),
         ("Reconnects", 503, "none", 2, "a status from 500 on"),
         ("IgnoresItsCleanUp", 503, "none", 2, "KeyError"),
@@ -97,26 +100,42 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
         ("RetriesAtAFront", 503, "forgets", 2, "may have ignored"),
         ("RetriesAtAFront", 503, "none", 0, ""),
     ] {
-        let role = |port, file: &str, argument: &str| {
-            format!(
-                "{{command: [{PYTHON}, -S, '{{dir}}/{file}', '{argument}'], ports: {{a: {port}}}, ready: {{port: a}}}}"
-            )
-        };
-        let target = format!(
-            "name: t\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.{class}], pause: 200ms}}\nroles: {{db: {}, app: {}}}",
-            role(7000, "server.py", bug),
-            role(8000, "front.py", &status.to_string()),
+        let keys = "time_limit: 5s\nschedule: {at: 500ms, for: 2s, fault: kill, on: db}";
+        expect(
+            &mut behind_a_front(class, status, bug)
+                .campaign(provider, &format!("targets: [target.yaml]\n{keys}")),
+            code,
+            &[text],
         );
-        let project = Project::new(&[
-            ("target.yaml", &target),
-            ("server.py", include_str!("server.py")),
-            ("front.py", include_str!("front.py")),
-            ("test_list.py", include_str!("test_list.py")),
-        ]);
-        let keys =
-            "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 2s, fault: kill, on: db}";
-        expect(&mut project.campaign(provider, keys), code, &[text]);
     }
+}
+
+/// The first fault gives the error to a case without any answer, and the second loses an item.
+pub fn a_status_excuses_no_later_error() {
+    let keys = "targets: [target.yaml]\ntime_limit: 8s\nschedule:\n  - {at: 0s, for: 3s, fault: {partition: {between: [app, db]}}}\n  \
+                - {at: 5500ms, for: 1500ms, fault: kill, on: db}";
+    for (bug, code) in [("forgets", 2), ("none", 0)] {
+        expect(&mut behind_a_front("LooksUpAtAFront", 503, bug).campaign("simulated", keys), code, &[]);
+    }
+}
+
+fn behind_a_front(class: &str, status: u16, bug: &str) -> Project {
+    let role = |port, file: &str, argument: &str| {
+        format!(
+            "{{command: [{PYTHON}, -S, '{{dir}}/{file}', '{argument}'], ports: {{a: {port}}}, ready: {{port: a}}}}"
+        )
+    };
+    let target = format!(
+        "name: t\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.{class}], pause: 200ms}}\nroles: {{db: {}, app: {}}}",
+        role(7000, "server.py", bug),
+        role(8000, "front.py", &status.to_string()),
+    );
+    Project::new(&[
+        ("target.yaml", &target),
+        ("server.py", include_str!("server.py")),
+        ("front.py", include_str!("front.py")),
+        ("test_list.py", include_str!("test_list.py")),
+    ])
 }
 
 pub fn a_coroutine_that_never_ran_is_told() {

@@ -3,10 +3,13 @@
 import os
 import socket
 import sys
+import time
 
 BUG = sys.argv[1]
 if BUG == "forgets" or not os.path.exists("items"):
     open("items", "w").close()
+if BUG == "starts-slowly":
+    time.sleep(1.5)
 listener = socket.create_server(("", 7000))
 while True:
     with listener.accept()[0] as peer, open("items", "r+") as file:

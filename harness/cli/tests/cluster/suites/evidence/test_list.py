@@ -231,6 +231,32 @@ class IgnoresAStatus(Reconnects):
         self.assertTrue(all(lengths))
 
 
+class ExpectsAnError(AsksAFront):
+    def test_an_error_page(self):
+        time.sleep(0.05)
+        self.assertIsNone(get("error"))
+        time.sleep(0.05)
+
+
+class ExpectsMaintenance(AsksAFront):
+    def test_a_closed_page(self):
+        time.sleep(0.05)
+        self.assertIsNone(get("closed"))
+        time.sleep(0.05)
+
+
+class LooksUpAtAFront(unittest.TestCase):
+    """A status and a lost item give the same error."""
+
+    def test_keeps(self):
+        length = get(item())
+        if length:
+            time.sleep(1)
+            while (length := get("?")) is None:
+                time.sleep(0.1)
+        return ({"length": length} if length else {})["length"]
+
+
 class RetriesAtAFront(unittest.TestCase):
     def patiently(self, request):
         while (length := get(request)) is None:

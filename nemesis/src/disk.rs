@@ -155,7 +155,8 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     let must_survive =
         |node: &usize| Group::of(target, *node).nodes(all).len() == 1 && DISK_ERRORS.contains(&fault);
     if field::<bool>(plan, "bounded")? {
-        return Ok(may.into_iter().chain(wanted.into_iter().filter(must_survive)).collect());
+        let single = wanted.iter().filter(|node| must_survive(node) && !may.contains(node));
+        return Ok(may.iter().chain(single).copied().collect());
     }
     let is_told = wanted.iter().all(must_survive);
     if !is_told

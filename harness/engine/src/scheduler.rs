@@ -421,6 +421,7 @@ impl Task {
         let mut functions = Vec::from_iter(own.iter().map(|it| it.op.f.clone()));
         functions.sort();
         functions.dedup();
+        let (mut repeatable, mut given_up) = (Vec::new(), Vec::new());
         // A write gets another seed, because the test may rely on each value being sent once.
         let mut seeds = own.iter().filter(|it| it.op.read_only).map(|it| it.draw.seed);
         let (mut rng, mut misses) = (self.stage.seed.key(worker.id as u64, worker.index), 0);
@@ -444,10 +445,31 @@ impl Task {
                 misses = 0;
                 let draw = Draw { worker: worker.id, seed, is_repeat: true };
                 self.send(worker, &op, Some(draw), clock.now()).await;
+            } else if functions.contains(&op.f) && !repeatable.contains(&op.f) {
+                if self.is_repeatable(worker, &op, seed).await {
+                    repeatable.push(op.f);
+                } else {
+                    functions.retain(|it| *it != op.f);
+                    given_up.extend(missing.extract_if(.., |it| it.op.f == op.f));
+                }
             }
         }
-        let gone = missing.into_iter().filter(|it| !it.draw.is_repeat).chain(moved);
+        let gone = missing.into_iter().chain(given_up).filter(|it| !it.draw.is_repeat).chain(moved);
         gone.for_each(|key| self.observer.iter().for_each(|it| it.criteria.forget_key(key)));
+    }
+
+    /// Whether its seed gives this operation once more. Otherwise each draw may use something up, such as a list of keys to
+    /// check, so reads are sent instead of being discarded.
+    async fn is_repeatable(&self, worker: &mut Worker, op: &Operation, seed: i64) -> bool {
+        let again = self.generated(seed, worker.id, worker.index, std::slice::from_ref(&op.f)).await;
+        let Some(again) = again.filter(|it| (&it.key, &it.value) != (&op.key, &op.value)) else {
+            return true;
+        };
+        for op in [op, &again].into_iter().filter(|it| it.read_only) {
+            // Without a draw it is not owed again.
+            self.send(worker, op, None, self.stage.recorder.clock().now()).await;
+        }
+        false
     }
 
     async fn start(&self, worker: &mut Worker, op: Operation, due: u64) {

@@ -150,8 +150,10 @@ impl RecoveryCriteria {
         let is_declined = completion.outcome == Outcome::Fail && was_sent && !has_timed_out;
         if was_sent && (must_serve || is_ok) {
             let is_own_outage = op.on == OWN && op.read_only && is_declined && !keeps_connection;
+            let is_turned_away = op.on == OWN && !is_ok && names_a_failing_server(error, op);
             let is_silent =
-                (completion.outcome == Outcome::Info || has_timed_out || is_own_outage) && !may_be_refused;
+                (completion.outcome == Outcome::Info || has_timed_out || is_own_outage || is_turned_away)
+                    && !may_be_refused;
             state.silences.add(&op.f, attempt, is_silent.then_some(error));
             if is_silent && state.all_met.is_some() {
                 state.silences.add_after_probes(&op.f, attempt, has_timed_out);
@@ -160,7 +162,7 @@ impl RecoveryCriteria {
                 true => Reply::Answer,
                 false if may_be_refused => Reply::Refusal,
                 false if has_timed_out => Reply::Timeout,
-                false if is_silent || names_a_failing_server(error, op) => Reply::Outage,
+                false if is_silent => Reply::Outage,
                 false => Reply::Refusal,
             };
             let has_served = match is_calm {

@@ -83,8 +83,8 @@ pub(super) struct StuckKeys {
     dropped: usize,
     /// The owed keys that the workload did not draw again.
     undrawn: Vec<Unanswered>,
-    /// For each function without keys, how often it got no answer long after a fault while its node served, and the last error.
-    keyless: BTreeMap<Arc<str>, (u32, String)>,
+    /// For each function that writes or has no keys, how often it got no answer long after a fault while its node served, and the last error.
+    late: BTreeMap<Arc<str>, (u32, String)>,
     /// The errors of each function between the start and the first fault. A library may raise one for a missing key.
     usual: BTreeMap<Arc<str>, Odds>,
 }
@@ -131,13 +131,16 @@ impl StuckKeys {
             } else if has_served {
                 self.usual.entry(op.f.clone()).or_default().add_failure(error, true);
             }
-        } else if !is_answer && op.key.is_nil() && (!op.read_only || op.value.is_nil()) {
+        } else if !is_answer {
+            let has_key = !op.key.is_nil() || op.read_only && !op.value.is_nil();
             let is_late = has_served && attempt.quiet_since.is_some_and(|it| it.elapsed() > WARMING);
-            if is_late && reply != Reply::Refusal {
-                let (count, last) = self.keyless.entry(op.f.clone()).or_default();
+            if is_late && reply != Reply::Refusal && !(has_key && op.read_only) {
+                let (count, last) = self.late.entry(op.f.clone()).or_default();
                 (*count, *last) = (*count + 1, error.to_owned());
             }
-        } else if !is_answer {
+            if !has_key {
+                return;
+            }
             let (op, error) = (op.clone(), error.to_owned());
             self.insert(Unanswered {
                 op,
@@ -226,17 +229,17 @@ impl ActiveRun<'_> {
 
     /// Names the keys that are still `refused`, and those that were not tried again.
     fn warn_of_keys(&self, refused: &[Unanswered]) {
-        let (dropped, undrawn, keyless) =
-            self.deployment.criteria.with_keys(|it| (it.dropped, it.undrawn.clone(), it.keyless.clone()));
+        let (dropped, undrawn, late) =
+            self.deployment.criteria.with_keys(|it| (it.dropped, it.undrawn.clone(), it.late.clone()));
         for keys in by_function(refused) {
             self.note("warning", self.describe_keys(&keys, "is still refused after healing"));
         }
         self.warn_of_untried(&undrawn, "the workload did not draw that key any more");
         // Such failures may be too rare for the rounds of the whole function.
-        for (f, (count, error)) in keyless.iter().filter(|(_, (count, _))| *count > 1) {
+        for (f, (count, error)) in late.iter().filter(|(_, (count, _))| *count > 1) {
             let text = format!(
                 "{UNTESTED}whether each `{f}` is answered again: {count} got no answer more than {} s after a fault had ended \
-                 (the last: {error}); give it a `key`, so that squall can repeat those",
+                 (the last: {error}); squall can repeat only reads with a `key`",
                 WARMING.as_secs()
             );
             self.note("warning", text);

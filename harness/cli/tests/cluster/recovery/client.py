@@ -71,6 +71,32 @@ if sys.argv[1] == "sessions-counted":
         squall.always("each drawn order was sent", len(sent) == next(IDS))
 
 
+if sys.argv[1] == "cursor":
+    CURSOR = itertools.count()
+
+    @squall.operation(key=lambda draw: next(CURSOR), read_only=True)
+    def inspect(node, op):
+        try:
+            ask(node, f"item{op.key}")
+        except squall.Fail as error:
+            raise squall.Info("no database") from error
+
+    @squall.final
+    def count(node, history):
+        sent = history.of("inspect", "ok", "fail", "info")
+        squall.always("each drawn key was read", len(sent) == next(CURSOR))
+
+
+if sys.argv[1] == "shard":
+
+    @squall.operation(key=lambda draw: draw.unique, weight=4)
+    def create(node, op):
+        try:
+            ask(node, f"page{op.key // 10000 % 4}={op.key}")
+        except (squall.Fail, squall.Info) as error:
+            raise squall.Fail("HTTP 503") from error
+
+
 if sys.argv[1].startswith("sessions"):
 
     @squall.operation(key=lambda draw: int(time.monotonic()), read_only=True)

@@ -21,7 +21,7 @@ struct Case {
     words: &'static str,
 }
 
-const CASES: [Case; 25] = [
+const CASES: [Case; 27] = [
     Case {
         name: "restarts_a_database_that_has_stopped",
         fronts: 0,
@@ -215,6 +215,22 @@ const CASES: [Case; 25] = [
         words: "did not draw that key any more",
     },
     Case {
+        name: "uses_up_no_list_of_keys",
+        fronts: 1,
+        habit: "cursor",
+        step: "{at: 1s, fault: kill, on: db, for: 2s}",
+        code: 0,
+        words: "did not draw that key any more",
+    },
+    Case {
+        name: "doubts_a_shard_that_turns_new_keys_away",
+        fronts: 1,
+        habit: "shard",
+        step: "{at: 1s, fault: kill, on: db, for: 300ms}",
+        code: 2,
+        words: "`create`",
+    },
+    Case {
         name: "of_an_upgrade_waits_for_a_slow_probe",
         fronts: 0,
         habit: "slow-probe",
@@ -315,4 +331,5 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     }
     let done = finish(run(&folder.path().join("store"), &[]).arg(folder.path().join("campaign.yaml")));
     assert!(done.code == Some(code) && done.stderr.contains(words), "{:?}\n{}", done.code, done.stderr);
+    assert!(!done.stderr.contains("db, db"), "a node was a victim twice: {}", done.stderr);
 }

@@ -61,7 +61,9 @@ def forward(request):
             database.sendall(request + b"\n")
             return database.recv(2)
     except OSError:
-        if key.startswith(b"page") and HABIT != "keys-locked":
+        if HABIT == "shard":
+            STUCK[b"page0"] = time.monotonic() + 9999
+        elif key.startswith(b"page") and HABIT != "keys-locked":
             STUCK[key] = time.monotonic() + (5 if HABIT == "keys-expire" else 9999)
         elif key.startswith(b"row") and HABIT == "keys-locked" and not STUCK:
             STUCK[key] = time.monotonic() + 9999

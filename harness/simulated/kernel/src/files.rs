@@ -16,6 +16,7 @@ mod open;
 mod request;
 mod stat;
 mod system;
+mod xattrs;
 
 pub use inodes::{Inode, Inodes, Origin, Time, inode_key};
 pub use request::{Bytes, Found, HIDDEN_LINKS, IS_FULL, Op, Request};
@@ -126,9 +127,7 @@ impl Kernel {
             }
             nr::FCHOWNAT => self.chown(At::new(a, b).with(e), [c, d], program),
             nr::UTIME | nr::UTIMES | nr::FUTIMESAT | nr::UTIMENSAT => self.set_times(call, program),
-            nr::SETXATTR | nr::LSETXATTR | nr::FSETXATTR if b != 0 => {
-                Err(self.refuse_attribute(call, program))
-            }
+            nr::SETXATTR..=nr::FREMOVEXATTR => self.extended_attribute(call, program)?,
 
             nr::GETCWD => self.getcwd(a, b, program),
             nr::CHDIR => self.chdir(At::cwd(a), program),

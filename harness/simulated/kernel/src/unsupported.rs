@@ -1,6 +1,6 @@
 //! The record of what programs asked for and the simulation cannot do. Any entry makes the run's verdict `unknown`.
 
-use crate::{Call, Kernel, Program, errno, numbers as nr};
+use crate::{Kernel, errno, numbers as nr};
 
 /// How many different entries are kept. One is enough for the verdict.
 const ENTRIES: usize = 64;
@@ -107,20 +107,6 @@ impl Kernel {
     /// As [`Kernel::unsupported`], for a flag or option that is known only by its number.
     pub fn unsupported_value(&mut self, call: u64, detail: &str, value: u64) -> i64 {
         self.record_use(call, detail, Some(value))
-    }
-
-    /// Answers `setxattr` and its kin. Tools that copy files try the other namespaces, and do without them.
-    pub(crate) fn refuse_attribute<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
-        let name = call.args[1];
-        let has_byte = |(at, wanted): (u64, &u8)| {
-            let mut byte = [0];
-            program.read(name + at, &mut byte);
-            byte == [*wanted]
-        };
-        if (0..).zip(b"user.").all(has_byte) {
-            self.record_use(call.number, "an extended attribute", None);
-        }
-        self.harmless(call.number, "")
     }
 
     #[cold]

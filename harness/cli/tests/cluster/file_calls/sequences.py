@@ -88,6 +88,8 @@ def step(dice, top, files):
         "fstat": lambda: shown(os.fstat(file)),
         "lstat": lambda: shown(os.lstat(one, dir_fd=top)),
     }
+    calls["get attribute"] = lambda: os.getxattr(f"/proc/self/fd/{top}/{one}", "user.z")
+    calls["remove attribute"] = lambda: os.removexattr(file, "user.z")
     if has_attributes:
         key, value = dice.choice(["user.x", "user.y"]), b"v" * (size % 300)
         calls |= {

@@ -46,4 +46,4 @@ pub(super) const ROWS: &[Rows] = &[
     unsupported(&[OPEN_TREE, MOVE_MOUNT, FSOPEN, FSCONFIG, FSMOUNT, FSPICK]),
 ];
 
-const NO_ATTRIBUTES: &str = "as on file systems without extended attributes; once a program has tried to set one in `user`, a violation is only `unknown`";
+const NO_ATTRIBUTES: &str = "as on file systems without extended attributes. One in `user` is missing (`ENODATA`); once a program has tried to set one, a violation is only `unknown`";

@@ -54,7 +54,9 @@ def draw_services(dice: Dice) -> Project:
     project = Project(programs={"service.py", "orders.py"})
     project.top["client"] = {"command": ["python3", "orders.py"]}
     api = project.roles["api"] = role("api", "tls", "mutual", "chunked")
-    app = project.roles["app"] = role("app", "tls", "mutual", "pooled", "worker")
+    app = project.roles["app"] = role(
+        "app", "tls", "mutual", "pooled", "worker", "hiccup"
+    )
     app["depends_on"] = "api"
     if dice["tls"] == "yes":
         # It is made on the day of the run.
@@ -75,6 +77,8 @@ def draw_services(dice: Dice) -> Project:
         api["faults"] = {"own-closed": own}
     if dice.one_in("pages", 4):
         project.top["client"]["command"].append("pages")
+        if dice.one_in("counted", 2):
+            project.top["client"]["command"].append("counted")
     elif dice["fault"] == "own-closed" and dice.one_in("suite", 3):
         # A hunt of it takes minutes.
         dice.limit(NAMED)

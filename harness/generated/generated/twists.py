@@ -1003,6 +1003,17 @@ TWISTS: dict[str, Twist] = {
         )
         for bug, limits in services.BUGS.items()
     },
+    "suite-goes-on-after-a-status": Twist(
+        {
+            "services": "yes",
+            "fault": "own-closed",
+            "suite": "yes",
+            "ends-by-request": "no",
+        },
+        change=changes.setting("test.env", {"ORDERS": "45"}),
+        is_innocent=True,
+        weight=1,
+    ),
     # Storage engines
     "engine-no-flush": Twist(CRASH, {"bug": "no-flush"}, hide=changes.pipe("verify")),
     "engine-ignores-flush-errors": Twist(

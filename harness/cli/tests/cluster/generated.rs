@@ -33,7 +33,13 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 157] = [
+const NIGHTLY: [(&str, &str, &str); 159] = [
+    ("ignored_status", "1-2", "twist=suite-goes-on-after-a-status"),
+    (
+        "cached_errors_beside_hiccups_and_counters",
+        "1-4",
+        "twist=service-caches-an-error hiccup=yes counted=yes",
+    ),
     (
         "outage_behind_a_server",
         "1",

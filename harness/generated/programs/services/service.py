@@ -3,6 +3,7 @@
 import datetime
 import functools
 import http.client
+import itertools
 import os
 import re
 import socket
@@ -21,6 +22,7 @@ BUG, IS_API, PEM = SETTINGS.get("bug"), sys.argv[1] == "api", HERE / "api.pem"
 RECEIPT = b"receipt " * 500
 lock = threading.Lock()
 failed_pages: set[str] = set()
+views = itertools.count()
 look_up = functools.lru_cache(int(BUG == "keeps-an-address"))(socket.gethostbyname)
 
 
@@ -63,6 +65,8 @@ def call(path: str, key: str) -> tuple[int, bytes]:
 
 
 def order(path: str, _key: str) -> tuple[int, bytes]:
+    if "hiccup" in SETTINGS and path.startswith("/pages/") and next(views) == 1:
+        return 503, b""
     for attempt in range(0 if path in failed_pages else 2):
         try:
             return call(path, str(attempt if BUG == "retries-with-a-new-key" else 0))

@@ -2,7 +2,9 @@
 
 import http.client
 import json
+import os
 import secrets
+import time
 import unittest
 
 
@@ -16,8 +18,11 @@ def post(path: str) -> tuple[bool, bytes]:
 class Orders(unittest.TestCase):
     def test_an_order_is_booked_once(self) -> None:
         order = secrets.randbits(48)
-        is_ok, _ = post(f"/orders/{order}")
-        self.assertTrue(is_ok)
+        results = [post(f"/orders/{order}")[0]]
+        for further in range(1, int(os.environ.get("ORDERS", "1"))):
+            time.sleep(0.1)
+            results.append(post(f"/orders/{order + further}")[0])
+        self.assertTrue(all(results))
         is_ok, books = post("/books")
         if not is_ok:
             raise ConnectionError("the books are unavailable")

@@ -44,6 +44,7 @@ pub fn tests() -> Vec<Test> {
             .needs_program("mkfs.ext4", "e2fsprogs")
             .nightly(),
         Test::new("file_calls_that_a_simulation_refuses_are_named", refused),
+        Test::new("file_calls_of_a_single_node_get_each_disk_error_once", single_victim),
         local("file_calls_read_whole_files_while_they_are_replaced", races),
         Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states),
         Test::new("file_calls_report_a_failed_flush_through_each_descriptor", ignored_errors),
@@ -122,6 +123,24 @@ fn refused() {
         let named = said.lines().find(|line| line.contains("not simulated: setxattr"));
         assert_eq!(named.map(|line| line.contains(" on blobs at ")), is_named.then_some(true), "{said}");
     }
+}
+
+/// A node whose disk is faulty already is within the bound, and so is a role's only node.
+fn single_victim() {
+    let project = Scripted::new("while sleep 0.05; do echo > file; done", "");
+    project.write(
+        "campaign.yaml",
+        "{targets: [target.yaml], schedule: [{at: 0s, for: 900ms, fault: disk-full}, {at: 400ms, for: 200ms, fault: {disk-error: {share: 1}}}]}",
+    );
+    project.ends_with(
+        0,
+        "run campaign.yaml --provider simulated --nodes 1 --seed 1 --warm-up 0s --time-limit 1s",
+    );
+    let mut export = crate::support::squall();
+    let log =
+        export.args(["export", &project.latest(), "--to", "jsonl"]).output().expect("squall starts").stdout;
+    let log = String::from_utf8_lossy(&log);
+    assert!(log.contains("disk errors on n1") && !log.contains("n1, n1"), "{log}");
 }
 
 fn races() {

@@ -331,5 +331,4 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     }
     let done = finish(run(&folder.path().join("store"), &[]).arg(folder.path().join("campaign.yaml")));
     assert!(done.code == Some(code) && done.stderr.contains(words), "{:?}\n{}", done.code, done.stderr);
-    assert!(!done.stderr.contains("db, db"), "a node was a victim twice: {}", done.stderr);
 }

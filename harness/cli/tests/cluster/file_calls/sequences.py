@@ -90,6 +90,9 @@ def step(dice, top, files):
     }
     calls["get attribute"] = lambda: os.getxattr(f"/proc/self/fd/{top}/{one}", "user.z")
     calls["remove attribute"] = lambda: os.removexattr(file, "user.z")
+    calls["list attributes"] = lambda: sorted(
+        it for it in os.listxattr(file) if it.startswith("user.")
+    )
     if has_attributes:
         key, value = dice.choice(["user.x", "user.y"]), b"v" * (size % 300)
         calls |= {
@@ -97,9 +100,6 @@ def step(dice, top, files):
             f"set {key} if": lambda: os.setxattr(file, key, value, slot),
             f"get {key}": lambda: len(os.getxattr(file, key)),
             f"remove {key}": lambda: os.removexattr(file, key),
-            "list attributes": lambda: sorted(
-                it for it in os.listxattr(file) if it.startswith("user.")
-            ),
         }
     name = dice.choice(
         [*calls, "open", "open", "fstat", "fstat", "link", "unlink", "rename"]

@@ -474,10 +474,10 @@ impl TestCommands for Driver<'_> {
             true => self.conclude_template(limit).await?,
             false => self.conclude_listed(limit).await?,
         }
-        self.judge.warn_of_presumed(&self.doubts.presumed());
-        let (settled, excused) = self.doubts.settle(&self.executor).await?;
-        self.judge_doubts(&settled);
-        self.judge.warn_of_fragile(&excused);
+        let settled = self.doubts.settle(&self.executor).await?;
+        self.judge_doubts(&settled.doubts);
+        self.judge.warn_of_fragile(&settled.excused);
+        self.judge.warn_of_presumed(&settled.presumed);
         self.judge.warn_of_tolerated();
         self.judge.doubt_if_unusable();
         // A final check judges what the commands have left behind, however they ended.

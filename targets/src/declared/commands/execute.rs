@@ -420,7 +420,8 @@ impl<'a> Executor<'a> {
     fn learn_from(&self, name: &str, execution: &Execution) {
         let Some(timeline) = &execution.timeline else { return };
         if execution.ended == Ended::Passed && !self.on.was_harmed() {
-            self.usual().add(timeline.failures);
+            let mut usual = self.usual();
+            *usual = usual.with(timeline.failures, u64::max);
         }
         if execution.is_cut_short() {
             self.untidy().insert(name.to_owned());

@@ -381,7 +381,7 @@ impl Judge {
     pub fn warn_of_presumed(&self, cases: &[Case]) {
         for case in cases.iter().take(PRESUMED_MAX) {
             self.properties.warn(format!(
-                "{UNTESTED}whether “{}” failed by an outage. Its connection broke, but perhaps only in a clean-up; add its \
+                "{UNTESTED}whether “{}” failed by an outage. It met one, but got answers too; add its \
                  message to `outage` or `wrong_answer`: {}",
                 case.name,
                 case.headline()

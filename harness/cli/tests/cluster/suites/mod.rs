@@ -86,6 +86,8 @@ pub fn tests() -> Vec<Test> {
         .nightly(),
         Test::new("a_status_of_an_outage_excuses_no_later_error", evidence::a_status_excuses_no_later_error)
             .nightly(),
+        Test::new("a_final_command_may_meet_a_stale_pool", evidence::a_final_command_may_meet_a_stale_pool)
+            .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
         Test::new("a_clean_up_that_meets_an_outage_hides_no_failure", evidence::a_clean_up_hides_no_failure),
         Test::new(

@@ -76,6 +76,14 @@ struct Known {
     presumed: Vec<Case>,
 }
 
+pub(super) struct Settled {
+    pub doubts: Vec<Doubt>,
+    /// The cases whose failed assertions were excused.
+    pub excused: Vec<String>,
+    /// The errors that count as outages although their cases had answers too, one of each kind.
+    pub presumed: Vec<Case>,
+}
+
 #[derive(Default)]
 pub(super) struct Doubts(Mutex<Known>);
 
@@ -147,21 +155,16 @@ impl Doubts {
         waits
     }
 
-    /// The errors that are presumed to be outages, unless a case without any answer has had them too.
-    pub fn presumed(&self) -> Vec<Case> {
-        let known = self.known();
-        known.presumed.iter().filter(|it| !is_among(it, &known.unanswered)).cloned().collect()
-    }
-
     /// The executions that are waiting, as they are.
     pub fn take(&self) -> Vec<Doubt> {
         std::mem::take(&mut self.known().waiting)
     }
 
-    /// The same with the causes that experiments show, and the cases whose failed assertions were excused.
-    pub async fn settle(&self, executor: &Executor<'_>) -> Result<(Vec<Doubt>, Vec<String>), Error> {
-        let Known { mut waiting, convicted, unanswered, mut excused, .. } =
+    /// The same with the causes that experiments show.
+    pub async fn settle(&self, executor: &Executor<'_>) -> Result<Settled, Error> {
+        let Known { mut waiting, convicted, unanswered, mut excused, mut presumed, .. } =
             std::mem::take(&mut *self.known());
+        presumed.retain(|it| !is_among(it, &unanswered));
         let (mut lab, mut findings) = (Lab::new(executor, convicted), BTreeMap::new());
         let mut open = Vec::new();
         for (nth, doubt) in waiting.iter().enumerate() {
@@ -178,14 +181,21 @@ impl Doubts {
             )
         });
         for (place, doubt, case) in open {
-            // An error without a message of its own may stand for any failure. So may the error of a test that reads a
-            // server's error like an answer, once it has got a real one.
+            // An error without a message of its own may stand for any failure. So may that of a test which treats a failed
+            // request like a missing item, once it has got a real answer.
             let seen = doubt.own.exposure(case);
-            let has_got_over = seen.is_turned_away && !seen.ends_turned_away;
-            let is_usual =
-                seen.is_broken && !has_got_over && !case.gist().is_empty() && is_among(case, &unanswered);
+            let is_usual = seen.is_broken
+                && !seen.has_got_over
+                && !case.gist().is_empty()
+                && is_among(case, &unanswered);
             let finding =
                 if is_usual { Finding::Decided(Cause::Outage) } else { lab.examine(doubt, case).await? };
+            if matches!(finding, Finding::Decided(Cause::Outage))
+                && Sign::of(case) == Sign::Error
+                && seen.has_answer
+            {
+                remember(&mut presumed, case);
+            }
             findings.insert(place, finding);
         }
         for (nth, Doubt { execution, .. }) in waiting.iter_mut().enumerate() {
@@ -210,6 +220,6 @@ impl Doubts {
                 execution.output = excerpt(&execution.failures());
             }
         }
-        Ok((waiting, excused.into_iter().collect()))
+        Ok(Settled { doubts: waiting, excused: excused.into_iter().collect(), presumed })
     }
 }

@@ -57,7 +57,7 @@ impl Driver<'_> {
         execution.cause() == Some(Cause::WrongAnswer) && !is_default
     }
 
-    /// The messages decide unless the failure is a wrong answer.
+    /// Statuses and messages decide, unless the failure is a wrong answer.
     fn is_outage(&self, execution: &Execution) -> bool {
         let failures = execution.failures();
         matches!(execution.ended, Ended::Failed(_))
@@ -66,6 +66,7 @@ impl Driver<'_> {
                 // Such as `curl --silent --fail`, with an exit code that is none of the `violations`.
                 Some(Cause::Excused) if execution.whole.trim().is_empty() => true,
                 _ if self.is_wrong_answer(execution) => false,
+                _ if execution.timeline.as_ref().is_some_and(|it| it.exposure(None).is_turned_away) => true,
                 _ => !failures.is_empty() && failures.iter().all(|it| Sign::ends_in_outage(it)),
             }
     }

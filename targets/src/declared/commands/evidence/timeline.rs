@@ -35,20 +35,21 @@ pub(super) struct Sample {
 /// The failures that connections have had, whatever the reason.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::declared::commands) struct Failures {
-    /// Whether one was refused or reset.
-    pub resets: bool,
+    /// Those that were refused or reset.
+    pub resets: u64,
     /// The kinds of [`squall_cluster::connections::Statuses`].
-    pub outages: bool,
-    pub errors: bool,
+    pub outages: u64,
+    pub errors: u64,
 }
 
 impl Failures {
-    pub fn add(&mut self, Failures { resets, outages, errors }: Failures) {
-        *self = Failures {
-            resets: self.resets | resets,
-            outages: self.outages | outages,
-            errors: self.errors | errors,
-        };
+    /// Combines the counts of each kind.
+    pub fn with(self, other: Failures, combine: fn(u64, u64) -> u64) -> Failures {
+        Failures {
+            resets: combine(self.resets, other.resets),
+            outages: combine(self.outages, other.outages),
+            errors: combine(self.errors, other.errors),
+        }
     }
 }
 
@@ -83,6 +84,8 @@ pub(in crate::declared::commands) struct Exposure {
     pub ends_turned_away: bool,
     /// Whether any of its requests has got such an error.
     pub is_turned_away: bool,
+    /// Whether the node of the last break or such error has served it since.
+    pub has_got_over: bool,
 }
 
 impl Timeline {
@@ -121,7 +124,14 @@ impl Timeline {
         let is_turned_away =
             |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway) || it.has_usual_error;
         let ends_turned_away = during.iter().rfind(|it| it.requests > 0).is_some_and(is_turned_away);
+        let is_served = |harmed: &Sample| {
+            during
+                .iter()
+                .any(|it| it.has_answer && it.node == harmed.node && it.time.start >= harmed.time.end)
+        };
         Exposure {
+            has_got_over: !ends_turned_away
+                && during.iter().rfind(|it| is_cut(it) || is_turned_away(it)).is_some_and(is_served),
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
             is_broken: during.iter().any(|it| it.harm.is_some() || it.has_usual_error),
@@ -157,6 +167,17 @@ impl Timeline {
             Some(request) if is_usual => request.has_usual_error = true,
             Some(request) => _ = request.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)),
             None => {}
+        }
+    }
+
+    /// Takes the usual errors of servers for outages if it has got more than the `usual` numbers.
+    pub(super) fn compare_errors(&mut self, usual: Failures) {
+        if self.failures.outages > usual.outages && usual.outages > 0
+            || self.failures.errors > usual.errors && usual.errors > 0
+        {
+            for sample in self.samples.iter_mut().filter(|it| it.has_usual_error) {
+                sample.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway));
+            }
         }
     }
 

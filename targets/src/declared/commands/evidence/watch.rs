@@ -33,7 +33,7 @@ pub(in crate::declared::commands) struct Watcher<'a> {
     links: TestLinks<'a>,
     peers: Vec<Peer>,
     begun: Instant,
-    /// What the test also gets without any fault.
+    /// The most that an execution has got without any fault.
     usual: Failures,
     requests: u64,
     timeline: Timeline,
@@ -66,7 +66,7 @@ impl<'a> Watcher<'a> {
         let is_hindered = new.hindered > old.hindered;
         if !self.on.was_harmed() {
             None
-        } else if new.resets > old.resets && (has_fault || is_hindered || !self.usual.resets) {
+        } else if new.resets > old.resets && (has_fault || is_hindered || self.usual.resets == 0) {
             Some(Harm::Reset)
         } else if was_killed || is_held && !is_used && new.requests == old.requests && !is_hindered {
             // The connections of a process that dies are closed in good order.
@@ -107,10 +107,12 @@ impl<'a> Watcher<'a> {
             has_traffic |= new != old;
             self.requests += requests;
             let (now, then) = (new.statuses, old.statuses);
-            let (outages, errors) = (now.outages > then.outages, now.errors > then.errors);
-            self.timeline.failures.add(Failures { resets: new.resets > old.resets, outages, errors });
+            let (outages, errors) = (now.outages - then.outages, now.errors - then.errors);
+            let failures = Failures { resets: new.resets - old.resets, outages, errors };
+            self.timeline.failures = self.timeline.failures.with(failures, u64::saturating_add);
+            let (outages, errors) = (outages > 0, errors > 0);
             let has_server_error = (outages || errors) && self.on.was_harmed();
-            let is_unusual = outages && !self.usual.outages || errors && !self.usual.errors;
+            let is_unusual = outages && self.usual.outages == 0 || errors && self.usual.errors == 0;
             let is_of_fault = has_server_error && (is_unusual || self.on.signals.has_fault());
             *is_turning_away = now.others == then.others && (*is_turning_away || is_of_fault && outages);
             if new != old || harm.is_some() {
@@ -154,6 +156,7 @@ impl<'a> Watcher<'a> {
 
     pub async fn finish(mut self, disturbance: &Disturbance) -> Result<Timeline, Error> {
         self.look();
+        self.timeline.compare_errors(self.usual);
         if disturbance.has_begun() {
             self.links.disturb(&[]).await?;
         }

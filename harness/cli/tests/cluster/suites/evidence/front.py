@@ -5,6 +5,7 @@ import socket
 import sys
 
 listener = socket.create_server(("", 8000))
+is_pool_stale = False
 while True:
     with listener.accept()[0] as peer, contextlib.suppress(OSError, IndexError):
         request, length = peer.recv(999).split()[1][1:], b""
@@ -16,5 +17,9 @@ while True:
             length = database.recv(99)
         status = b"200" if length or request == b"static" else sys.argv[1].encode()
         status = {b"error": b"500", b"closed": b"503"}.get(request, status)
+        # Audits have a pool of their own, whose connection an outage has broken.
+        if request == b"audit" and is_pool_stale:
+            status = b"500"
+        is_pool_stale = not length or is_pool_stale and request != b"audit"
         peer.sendall(b"HTTP/1.0 %s -\r\n\r\n" % status)
         peer.sendall(length or b"-1")

@@ -81,7 +81,7 @@ pub fn a_clean_up_hides_no_failure() {
         run("simulated", [class, "forgets", ""], kills, 2, &[failure]);
         run("simulated", [class, "none", ""], kills, 0, &[]);
     }
-    run("simulated", ["CleansUpQuietly", "forgets", ""], kills, 0, &["only in a clean-up", "KeyError"]);
+    run("simulated", ["CleansUpQuietly", "forgets", ""], kills, 0, &["but got answers too", "KeyError"]);
 }
 
 /// The messages do not show the status, so only the traffic tells of the outage behind the front.
@@ -92,6 +92,7 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
         ("AsksAFront", 507, "none", 2, "a status from 500 on"),
         ("ExpectsAnError", 503, "starts-slowly", 0, "around outages"),
         ("ExpectsMaintenance", 503, "starts-slowly", 2, "a status from 500 on"),
+        ("IgnoresAFixture", 500, "starts-slowly", 2, "may have ignored"),
         ("AsksTwice", 503, "none", 0, "outage"),
         ("Reconnects", 503, "none", 2, "a status from 500 on"),
         ("IgnoresItsCleanUp", 503, "none", 2, "KeyError"),
@@ -117,6 +118,18 @@ pub fn a_status_excuses_no_later_error() {
     for (bug, code) in [("forgets", 2), ("none", 0)] {
         expect(&mut behind_a_front("LooksUpAtAFront", 503, bug).campaign("simulated", keys), code, &[]);
     }
+    let kills = "time_limit: 8s\nschedule:\n  - {at: 0s, for: 3s, fault: kill}\n  - {at: 5500ms, for: 1500ms, fault: kill}";
+    run("simulated", ["LooksUpQuietly", "forgets", ""], kills, 0, &["but got answers too"]);
+}
+
+pub fn a_final_command_may_meet_a_stale_pool() {
+    let class = format!("AsksAFront], finally: [{PYTHON}, -m, unittest, test_list.Audits");
+    let keys = "targets: [target.yaml]\ntime_limit: 3s\nschedule: {at: 500ms, for: 1s, fault: kill, on: db}";
+    expect(
+        &mut behind_a_front(&class, 503, "none").campaign("simulated", keys),
+        2,
+        &["an outage that ended by itself"],
+    );
 }
 
 fn behind_a_front(class: &str, status: u16, bug: &str) -> Project {

@@ -257,6 +257,34 @@ class LooksUpAtAFront(unittest.TestCase):
         return ({"length": length} if length else {})["length"]
 
 
+class LooksUpQuietly(unittest.TestCase):
+    """A failed request and a lost item give the same error."""
+
+    def test_keeps(self):
+        length = None
+        with contextlib.suppress(OSError, ValueError):
+            if ask(item()):
+                time.sleep(1)
+                length = patiently("?")
+        return ({"length": length} if length else {})["length"]
+
+
+class IgnoresAFixture(ExpectsAnError):
+    @classmethod
+    def setUpClass(cls):
+        cls.length = get(item())
+        time.sleep(0.05)
+
+    def test_adds(self):
+        get("static")
+        self.assertTrue(self.length)
+
+
+class Audits(unittest.TestCase):
+    def test_has_items(self):
+        self.assertTrue(get("audit"))
+
+
 class RetriesAtAFront(unittest.TestCase):
     def patiently(self, request):
         while (length := get(request)) is None:

@@ -458,14 +458,17 @@ impl Task {
         gone.for_each(|key| self.observer.iter().for_each(|it| it.criteria.forget_key(key)));
     }
 
-    /// Whether its seed gives this operation once more. Otherwise each draw may use something up, such as a list of keys to
-    /// check, so reads are sent instead of being discarded.
+    /// Whether its seed gives this key once more, and the same value if that is a number. Otherwise each draw may use something
+    /// up, such as a counter or a list of keys to check, so both are sent instead of being discarded.
     async fn is_repeatable(&self, worker: &mut Worker, op: &Operation, seed: i64) -> bool {
         let again = self.generated(seed, worker.id, worker.index, std::slice::from_ref(&op.f)).await;
-        let Some(again) = again.filter(|it| (&it.key, &it.value) != (&op.key, &op.value)) else {
+        let Some(again) = again else { return true };
+        let has_other_value = again.value != op.value;
+        if again.key == op.key && !(has_other_value && (op.read_only || op.value.as_int().is_some())) {
             return true;
-        };
-        for op in [op, &again].into_iter().filter(|it| it.read_only) {
+        }
+        // The test may rely on each value being written once.
+        for op in [op, &again].into_iter().filter(|it| it.read_only || has_other_value) {
             // Without a draw it is not owed again.
             self.send(worker, op, None, self.stage.recorder.clock().now()).await;
         }

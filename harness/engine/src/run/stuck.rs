@@ -234,7 +234,10 @@ impl ActiveRun<'_> {
         for keys in by_function(refused) {
             self.note("warning", self.describe_keys(&keys, "is still refused after healing"));
         }
-        self.warn_of_untried(&undrawn, "the workload did not draw that key any more");
+        self.warn_of_untried(
+            &undrawn,
+            "the workload did not draw that key any more, or does not draw by its seed",
+        );
         // Such failures may be too rare for the rounds of the whole function.
         for (f, (count, error)) in late.iter().filter(|(_, (count, _))| *count > 1) {
             let text = format!(

@@ -27,6 +27,8 @@ use crate::declared::{CommandOf, Definition, Template};
 
 /// The interval between looks for a node that no fault keeps down or paused.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// For so long after a fault, a server may still report the outage of one behind it.
+const AFTERMATH: Duration = Duration::from_secs(5);
 const SIGKILL: i32 = 9;
 /// The exit codes with which a shell says that it cannot start a program.
 const NOT_STARTED: [i32; 2] = [126, 127];
@@ -309,10 +311,12 @@ impl<'a> Executor<'a> {
         let (kills, was_failing) = (on.kills(node), is_failing());
         // Reports of earlier executions stay where they are, because they may be the user's files.
         let stale = self.reports(node).await;
+        let quiet_since = on.quiet_since().filter(|it| it.elapsed() > AFTERMATH);
         let links = self
             .reader
             .as_ref()
-            .filter(|it| it.needs_evidence())
+            // A final command is repeated after a server's error, whatever its exit code means.
+            .filter(|it| it.needs_evidence() || command.kind == Kind::Finally)
             .and_then(|_| TestLinks::of(on, self.test.on.as_ref().map(|_| node)));
         let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual()));
         // The checks of a client's workload refuse operations that they do not know.
@@ -380,6 +384,9 @@ impl<'a> Executor<'a> {
                 traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
             traces.is_calm = !on.was_harmed();
+            let is_near_fault = on.was_harmed() && (quiet_since.is_none() || quiet_since != on.quiet_since());
+            let is_beside_server = on_node && self.hosts.iter().any(|it| !it.definition.ports.is_empty());
+            traces.may_hide_outage = is_of_workload && is_near_fault && is_beside_server;
             reader.complete(&command.name, &mut execution, &traces);
             // Other commands are judged by their first execution, which has no faults.
             let is_judged_late =

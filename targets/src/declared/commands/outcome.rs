@@ -1,7 +1,7 @@
 //! Turns what a command has printed and written into test cases, each with the cause of its failure.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use squall_cluster::Exit;
 
@@ -31,6 +31,8 @@ pub(super) struct Traces {
     pub has_reports: bool,
     /// Whether an outage has cut an execution short, whose command has not run undisturbed since.
     pub may_have_leftovers: bool,
+    /// Whether the workload ran on the node of a server, where its traffic is not seen, and during a fault or shortly after one.
+    pub may_hide_outage: bool,
     /// Whether it has ended before any fault.
     pub is_calm: bool,
 }
@@ -44,6 +46,8 @@ pub(super) struct Reader {
     skipped: Mutex<BTreeMap<String, usize>>,
     /// The cases that need several attempts even without faults, each with the gist of such a failure.
     polling: Mutex<BTreeSet<(String, String)>>,
+    /// The cases that have got a server's error before the first fault.
+    expecting: Mutex<BTreeSet<String>>,
     clean_ups: Mutex<CleanUps>,
 }
 
@@ -54,6 +58,7 @@ impl Reader {
             trusts_exits: test.has_templates(),
             skipped: Mutex::default(),
             polling: Mutex::default(),
+            expecting: Mutex::default(),
             clean_ups: Mutex::default(),
         }
     }
@@ -108,6 +113,15 @@ impl Reader {
             cases.push(Case::failed(name, vec!["the rest of its output was cut off".to_owned()]));
         }
         let mut cases = self.clean_ups.lock().unwrap_or_else(PoisonError::into_inner).separate(cases);
+        if let Some(timeline) = &mut execution.timeline {
+            let mut expecting = self.expecting.lock().unwrap_or_else(PoisonError::into_inner);
+            expecting.extend(
+                cases.iter().filter(|it| timeline.has_calm_error(it.span.as_ref())).map(|it| it.name.clone()),
+            );
+            Arc::make_mut(timeline).place_errors(
+                cases.iter().filter(|it| expecting.contains(&it.name)).map(|it| it.span.as_ref()),
+            );
+        }
         let mut may_have_leftovers = traces.may_have_leftovers;
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
             // What a runner prints outside its cases is no assertion of a test.
@@ -124,10 +138,12 @@ impl Reader {
                     let is_about_status = seen.ends_turned_away && suite::names_gateway_status(case);
                     let sign = if is_about_status { Sign::Outage } else { Sign::of(case) };
                     let cause = weigh(sign, seen, may_have_leftovers);
-                    case.is_presumed_outage =
-                        cause == Some(Cause::Outage) && sign == Sign::Error && seen.has_answer;
+                    let may_be_more = sign == Sign::Error || is_about_status && suite::names_refusal(case);
+                    case.is_presumed_outage = cause == Some(Cause::Outage) && may_be_more && seen.has_answer;
                     cause
                 }
+                // The assertion may be about a server's error.
+                None if traces.may_hide_outage && Sign::of(case) == Sign::Assertion => Some(Cause::Unclear),
                 None => Some(Sign::of(case).cause()),
             });
             may_have_leftovers |= cause == Some(Cause::Outage) && !traces.is_calm;

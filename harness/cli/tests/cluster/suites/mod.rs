@@ -88,6 +88,13 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         Test::new("a_final_command_may_meet_a_stale_pool", evidence::a_final_command_may_meet_a_stale_pool)
             .nightly(),
+        Test::new(
+            "a_suite_whose_traffic_is_unseen_convicts_nobody",
+            evidence::unseen_traffic_convicts_nobody,
+        )
+        .nightly(),
+        Test::new("a_last_status_of_an_outage_hides_no_other", evidence::a_last_status_hides_no_other)
+            .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
         Test::new("a_clean_up_that_meets_an_outage_hides_no_failure", evidence::a_clean_up_hides_no_failure),
         Test::new(

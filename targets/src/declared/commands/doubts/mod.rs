@@ -164,7 +164,7 @@ impl Doubts {
     pub async fn settle(&self, executor: &Executor<'_>) -> Result<Settled, Error> {
         let Known { mut waiting, convicted, unanswered, mut excused, mut presumed, .. } =
             std::mem::take(&mut *self.known());
-        presumed.retain(|it| !is_among(it, &unanswered));
+        presumed.retain(|it| is_check(it) || !is_among(it, &unanswered));
         let (mut lab, mut findings) = (Lab::new(executor, convicted), BTreeMap::new());
         let mut open = Vec::new();
         for (nth, doubt) in waiting.iter().enumerate() {

@@ -65,6 +65,8 @@ pub(in crate::declared::commands) struct Timeline {
     /// Whether there was traffic while a fault was active.
     pub has_met_fault: bool,
     pub failures: Failures,
+    /// When servers have reported errors of their own before the first fault.
+    pub(super) calm_errors: Vec<Range<Duration>>,
     /// Whether a connection to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
 }
@@ -179,6 +181,22 @@ impl Timeline {
                 sample.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway));
             }
         }
+    }
+
+    /// The same for those outside the cases with these `spans`, which are known to get errors.
+    pub fn place_errors<'a>(&mut self, spans: impl Iterator<Item = Option<&'a Range<Duration>>>) {
+        let cases = Vec::from_iter(spans.map(|it| self.time_of(it)));
+        let is_outside =
+            |time: &Range<Duration>| cases.iter().all(|it| it.end < time.start || time.end < it.start);
+        for sample in self.samples.iter_mut().filter(|it| it.has_usual_error && is_outside(&it.time)) {
+            sample.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway));
+        }
+    }
+
+    /// Whether the case with this span has got a server's error before the first fault.
+    pub fn has_calm_error(&self, span: Option<&Range<Duration>>) -> bool {
+        let case = self.time_of(span);
+        self.calm_errors.iter().any(|it| it.start <= case.end && case.start <= it.end)
     }
 
     /// The bytes of its requests before a time of the wall clock.

@@ -127,6 +127,8 @@ impl<'a> Watcher<'a> {
             }
             if has_server_error {
                 self.timeline.turn_away(*node, !is_of_fault);
+            } else if outages || errors {
+                self.timeline.calm_errors.push(time.clone());
             }
         }
         self.timeline.length = time.end;

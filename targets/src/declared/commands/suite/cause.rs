@@ -120,6 +120,12 @@ pub(in crate::declared::commands) fn names_gateway_status(case: &Case) -> bool {
     !case.messages.is_empty() && case.messages.iter().all(names)
 }
 
+/// Whether a message of this case has a number that may be a status 4xx.
+pub(in crate::declared::commands) fn names_refusal(case: &Case) -> bool {
+    let mut words = case.messages.iter().flat_map(|it| it.split(|c: char| !c.is_alphanumeric()));
+    words.any(|word| matches!(word.parse(), Ok(400_u16..=451)))
+}
+
 pub(super) fn is_about_waiting(message: &str) -> bool {
     let text = message.to_lowercase();
     NO_ANSWER.split('|').chain(WAITING.split('|')).any(|phrase| text.contains(phrase))

@@ -93,6 +93,7 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
         ("ExpectsAnError", 503, "starts-slowly", 0, "around outages"),
         ("ExpectsMaintenance", 503, "starts-slowly", 2, "a status from 500 on"),
         ("IgnoresAFixture", 500, "starts-slowly", 2, "may have ignored"),
+        ("IgnoresAFixture, -f", 500, "starts-slowly", 2, "may have ignored"),
         ("AsksTwice", 503, "none", 0, "outage"),
         ("Reconnects", 503, "none", 2, "a status from 500 on"),
         ("IgnoresItsCleanUp", 503, "none", 2, "KeyError"),
@@ -122,13 +123,30 @@ pub fn a_status_excuses_no_later_error() {
     run("simulated", ["LooksUpQuietly", "forgets", ""], kills, 0, &["but got answers too"]);
 }
 
+const SHORT_KILL: &str =
+    "targets: [target.yaml]\ntime_limit: 3s\nschedule: {at: 500ms, for: 1s, fault: kill, on: db}";
+
 pub fn a_final_command_may_meet_a_stale_pool() {
-    let class = format!("AsksAFront], finally: [{PYTHON}, -m, unittest, test_list.Audits");
-    let keys = "targets: [target.yaml]\ntime_limit: 3s\nschedule: {at: 500ms, for: 1s, fault: kill, on: db}";
+    for keys in ["", "violations: none,"] {
+        let class = format!("AsksAFront], {keys} finally: [{PYTHON}, -m, unittest, test_list.Audits");
+        expect(
+            &mut behind_a_front(&class, 503, "none").campaign("simulated", SHORT_KILL),
+            2,
+            &["an outage that ended by itself"],
+        );
+    }
+}
+
+pub fn unseen_traffic_convicts_nobody() {
+    let class = "AsksAFront], on: app, env: {PYTHONPATH: '{dir}'}, outage: [unused";
+    expect(&mut behind_a_front(class, 503, "none").campaign("simulated", SHORT_KILL), 2, &["cannot tell"]);
+}
+
+pub fn a_last_status_hides_no_other() {
     expect(
-        &mut behind_a_front(&class, 503, "none").campaign("simulated", keys),
-        2,
-        &["an outage that ended by itself"],
+        &mut behind_a_front("ListsStatuses", 503, "none").campaign("simulated", SHORT_KILL),
+        0,
+        &["but got answers too"],
     );
 }
 

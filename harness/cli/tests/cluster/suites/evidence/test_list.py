@@ -275,9 +275,19 @@ class IgnoresAFixture(ExpectsAnError):
         cls.length = get(item())
         time.sleep(0.05)
 
+    def test_a_first(self):
+        get("static")
+        time.sleep(0.05)
+
     def test_adds(self):
         get("static")
         self.assertTrue(self.length)
+
+
+class ListsStatuses(unittest.TestCase):
+    def test_adds(self):
+        get("static")
+        self.assertTrue(get(item()), "the statuses were 404 and 503")
 
 
 class Audits(unittest.TestCase):

@@ -77,7 +77,8 @@ def draw_services(dice: Dice) -> Project:
         api["faults"] = {"own-closed": own}
     if dice.one_in("pages", 4):
         project.top["client"]["command"].append("pages")
-        if dice.one_in("counted", 2):
+        # Its operations leave too few for the pages that a random error must hit.
+        if dice["fault"] != "request-error" and dice.one_in("counted", 2):
             project.top["client"]["command"].append("counted")
     elif dice["fault"] == "own-closed" and dice.one_in("suite", 3):
         # A hunt of it takes minutes.

@@ -95,9 +95,13 @@ impl Odds {
 
     /// Whether a failure with this error is what the function does when it works.
     pub fn is_usual(&self, error: &str) -> bool {
+        self.is_frequent(error) || self.ok > 0 && self.has_failed_since_calm && self.is_familiar(error)
+    }
+
+    /// Whether such an error has often come between successes.
+    pub fn is_frequent(&self, error: &str) -> bool {
         let failures = self.before.familiar.saturating_sub(1).min(self.familiar_series);
-        let is_frequent = failures.saturating_mul(SUCCESSES_PER_FAILURE) >= self.ok;
-        self.ok > 0 && (is_frequent || self.has_failed_since_calm) && self.is_familiar(error)
+        self.ok > 0 && failures.saturating_mul(SUCCESSES_PER_FAILURE) >= self.ok && self.is_familiar(error)
     }
 
     /// Whether so many failures after the faults, the last with this error, may be chance. Of a function that has never worked, all count.

@@ -119,7 +119,7 @@ impl StuckKeys {
         let is_answer = match reply {
             Reply::Answer => true,
             Reply::Refusal => !op.read_only || is_familiar(),
-            Reply::Outage => odds.is_some_and(|it| it.is_usual(error)),
+            Reply::Outage => odds.is_some_and(|it| it.is_frequent(error)),
             Reply::Timeout => false,
         };
         // An error that was rare before the first fault may be a right answer for a few keys.
@@ -332,6 +332,7 @@ mod tests {
         assert_eq!(owed("r1? | r2? r3-"), [2, 3]);
         assert!(owed("r0+ r1! r0+ r1! r0+ r1! r0+ | r2? r3-").is_empty());
         assert_eq!(owed("r0+ r1! r1! r1! r0+ | r2? r3-"), [2]);
+        assert_eq!(owed("r0+ r1! | r2?"), [2]);
         assert!(owed("w1- w1-").is_empty());
     }
 

@@ -2,6 +2,7 @@
 
 import itertools
 import sys
+import time
 
 import squall
 
@@ -22,10 +23,10 @@ def view(app: squall.Node, op: squall.Op) -> None:
 if "pages" in sys.argv:
     squall.operation(key=lambda draw: draw.randrange(200), read_only=True)(view)
 if IS_COUNTED:
-    # Recovery must draw many operations to get this one.
-    @squall.operation(weight=0.1, read_only=True)
-    def list_books(app: squall.Node, op: squall.Op) -> None:
-        app.http("POST", "/books")
+    # Recovery looks in vain for such a key, and must not use up numbers meanwhile.
+    @squall.operation(key=lambda _: int(time.monotonic()), read_only=True)
+    def view_the_news(app: squall.Node, op: squall.Op) -> None:
+        app.http("POST", f"/pages/news-{op.key}")
 
 
 @squall.final

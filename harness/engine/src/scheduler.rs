@@ -462,7 +462,7 @@ impl Task {
     /// up, such as a counter or a list of keys to check, so both are sent instead of being discarded.
     async fn is_repeatable(&self, worker: &mut Worker, op: &Operation, seed: i64) -> bool {
         let again = self.generated(seed, worker.id, worker.index, std::slice::from_ref(&op.f)).await;
-        let Some(again) = again else { return true };
+        let Some(again) = again.filter(|it| it.f == op.f) else { return true };
         let has_other_value = again.value != op.value;
         if again.key == op.key && !(has_other_value && (op.read_only || op.value.as_int().is_some())) {
             return true;

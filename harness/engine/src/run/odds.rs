@@ -98,8 +98,13 @@ impl Odds {
         self.is_frequent(error) || self.ok > 0 && self.has_failed_since_calm && self.is_familiar(error)
     }
 
+    /// Whether it is frequent, and has come in more than one series.
+    pub fn recurs(&self, error: &str) -> bool {
+        self.familiar_series > 1 && self.is_frequent(error)
+    }
+
     /// Whether such an error has often come between successes.
-    pub fn is_frequent(&self, error: &str) -> bool {
+    fn is_frequent(&self, error: &str) -> bool {
         let failures = self.before.familiar.saturating_sub(1).min(self.familiar_series);
         self.ok > 0 && failures.saturating_mul(SUCCESSES_PER_FAILURE) >= self.ok && self.is_familiar(error)
     }

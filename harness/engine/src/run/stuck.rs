@@ -119,7 +119,7 @@ impl StuckKeys {
         let is_answer = match reply {
             Reply::Answer => true,
             Reply::Refusal => !op.read_only || is_familiar(),
-            Reply::Outage => odds.is_some_and(|it| it.is_frequent(error)),
+            Reply::Outage => odds.is_some_and(|it| it.recurs(error)),
             Reply::Timeout => false,
         };
         // An error that was rare before the first fault may be a right answer for a few keys.

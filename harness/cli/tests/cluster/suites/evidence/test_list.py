@@ -233,16 +233,16 @@ class IgnoresAStatus(Reconnects):
 
 class ExpectsAnError(AsksAFront):
     def test_an_error_page(self):
-        time.sleep(0.05)
+        time.sleep(0.15)
         self.assertIsNone(get("error"))
-        time.sleep(0.05)
+        time.sleep(0.15)
 
 
 class ExpectsMaintenance(AsksAFront):
     def test_a_closed_page(self):
-        time.sleep(0.05)
+        time.sleep(0.15)
         self.assertIsNone(get("closed"))
-        time.sleep(0.05)
+        time.sleep(0.15)
 
 
 class LooksUpAtAFront(unittest.TestCase):
@@ -273,11 +273,11 @@ class IgnoresAFixture(ExpectsAnError):
     @classmethod
     def setUpClass(cls):
         cls.length = get(item())
-        time.sleep(0.05)
+        time.sleep(0.15)
 
     def test_a_first(self):
         get("static")
-        time.sleep(0.05)
+        time.sleep(0.15)
 
     def test_adds(self):
         get("static")

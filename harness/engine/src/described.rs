@@ -296,16 +296,21 @@ pub fn is_of_description(workload: &str) -> bool {
 /// The operations and properties that a client program defines.
 #[async_trait]
 pub trait OwnWorkload: Send + Sync {
-    /// Asks the program for operation `index` of a worker, drawn from `seed`. An error ends the run. If `only` lists
-    /// functions, an operation of any other is discarded, and so need not have its key and value.
-    async fn generate(
+    /// Asks the program for operation `index` of a worker, drawn from `seed`. An error ends the run.
+    async fn generate(&self, worker: usize, index: u64, seed: i64, via: Via<'_>) -> Result<Operation, Error>;
+
+    /// Like [`Self::generate`]. If `only` lists functions, an operation of any other is discarded, and so need not have
+    /// its key and value.
+    async fn generate_only(
         &self,
         worker: usize,
         index: u64,
         seed: i64,
-        only: &[Arc<str>],
+        _only: &[Arc<str>],
         via: Via<'_>,
-    ) -> Result<Operation, Error>;
+    ) -> Result<Operation, Error> {
+        self.generate(worker, index, seed, via).await
+    }
 
     /// Keeps a completed operation for the program's final checks.
     fn remember(&self, invoked: &Event, completed: &Event);

@@ -511,7 +511,7 @@ impl Task {
     /// The operation that the client program draws. `None` if that fails, which ends the run.
     async fn generated(&self, seed: i64, worker: usize, index: u64, only: &[Arc<str>]) -> Option<Operation> {
         let via = Via { net: &*self.stage.net, slot: worker, layout: &self.stage.layout };
-        let drawn = self.own_workload()?.generate(worker, index, seed, only, via).await;
+        let drawn = self.own_workload()?.generate_only(worker, index, seed, only, via).await;
         drawn.inspect_err(|e| self.stage.stop.stop(&e.to_string())).ok()
     }
 

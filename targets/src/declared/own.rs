@@ -231,7 +231,11 @@ async fn pause(begun: Instant) {
 
 #[async_trait]
 impl OwnWorkload for Part {
-    async fn generate(
+    async fn generate(&self, worker: usize, index: u64, seed: i64, via: Via<'_>) -> Result<Operation, Error> {
+        self.generate_only(worker, index, seed, &[], via).await
+    }
+
+    async fn generate_only(
         &self,
         worker: usize,
         index: u64,

@@ -194,6 +194,7 @@ impl ActiveRun<'_> {
             if self.spoilt_nodes().next().is_some() {
                 owed.retain(Unanswered::seems_stuck);
                 self.warn_of_untried(&owed, "a correct system may refuse a key whose data was damaged");
+                self.warn_of_keys(&[]);
                 break;
             }
             if round > 0 {
@@ -242,7 +243,7 @@ impl ActiveRun<'_> {
         for (f, (count, error)) in late.iter().filter(|(_, (count, _))| *count > 1) {
             let text = format!(
                 "{UNTESTED}whether each `{f}` is answered again: {count} got no answer more than {} s after a fault had ended \
-                 (the last: {error}); squall can repeat only reads with a `key`",
+                 (the last: {error}); only reads with a `key` are always tried again",
                 WARMING.as_secs()
             );
             self.note("warning", text);

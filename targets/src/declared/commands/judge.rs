@@ -379,14 +379,7 @@ impl Judge {
 
     /// Quotes the errors that count as outages although they do not look like any.
     pub fn warn_of_presumed(&self, cases: &[Case]) {
-        for case in cases.iter().take(PRESUMED_MAX) {
-            self.properties.warn(format!(
-                "{UNTESTED}whether “{}” failed by an outage. It met one, but got answers too; add its \
-                 message to `outage` or `wrong_answer`: {}",
-                case.name,
-                case.headline()
-            ));
-        }
+        presumed_outages(cases).into_iter().for_each(|it| self.properties.warn(it));
     }
 
     /// Warns of failures that were no violations. A command that never passed has them in its result instead.
@@ -408,6 +401,28 @@ impl Judge {
             }
         }
     }
+}
+
+/// A warning for each of the first cases, and one that counts the others.
+fn presumed_outages(cases: &[Case]) -> Vec<String> {
+    let (quoted, others) = cases.split_at(cases.len().min(PRESUMED_MAX));
+    let quote = |case: &Case| {
+        format!(
+            "{UNTESTED}whether “{}” failed by an outage. It met one, but got answers too; add its \
+             message to `outage` or `wrong_answer`: {}",
+            case.name,
+            case.headline()
+        )
+    };
+    let count = others.first().map(|next| {
+        format!(
+            "{UNTESTED}whether further kinds of errors are outages ({}, the first in “{}”); they are quoted \
+             once `outage` or `wrong_answer` lists the others",
+            others.len(),
+            next.name
+        )
+    });
+    quoted.iter().map(quote).chain(count).collect()
 }
 
 #[cfg(test)]
@@ -437,6 +452,17 @@ mod tests {
             }
             _ => false,
         })
+    }
+
+    #[test]
+    fn presumed_outages_beyond_the_quoted_ones_are_counted() {
+        let cases = ["a", "b", "c", "d", "e"].map(|name| Case::failed(name, vec![format!("no {name}")]));
+        assert_eq!(presumed_outages(&cases[..PRESUMED_MAX]).len(), PRESUMED_MAX);
+        let warnings = presumed_outages(&cases);
+        assert!(
+            warnings[2].ends_with("no c") && warnings[3].contains("(2, the first in “d”)"),
+            "{warnings:?}"
+        );
     }
 
     #[test]

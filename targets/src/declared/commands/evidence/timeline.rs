@@ -163,9 +163,11 @@ impl Timeline {
         }
     }
 
-    /// Notes that this node has just answered its last request with an error of its own.
+    /// Notes that this node has just answered its last request with an error of its own. An overloaded server may send
+    /// one as soon as it accepts a connection, before any request has reached it.
     pub(super) fn turn_away(&mut self, node: usize, is_usual: bool) {
-        match self.samples.iter_mut().rfind(|it| it.node == node && it.requests > 0) {
+        let has_request = self.samples.iter().any(|it| it.node == node && it.requests > 0);
+        match self.samples.iter_mut().rfind(|it| it.node == node && (it.requests > 0 || !has_request)) {
             Some(request) if is_usual => request.has_usual_error = true,
             Some(request) => _ = request.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)),
             None => {}
@@ -245,6 +247,16 @@ mod tests {
         {
             assert_eq!(exposure(events, 0..9).ends_broken, expected, "{events}");
         }
+    }
+
+    #[test]
+    fn a_status_that_precedes_every_request_turns_the_case_away() {
+        let time = Duration::ZERO..Duration::from_secs(1);
+        let status =
+            Sample { time, node: 0, requests: 0, has_answer: false, harm: None, has_usual_error: false };
+        let mut timeline = Timeline { samples: vec![status], ..Timeline::default() };
+        timeline.turn_away(0, false);
+        assert!(timeline.exposure(None).is_turned_away);
     }
 
     #[test]

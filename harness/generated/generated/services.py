@@ -91,6 +91,12 @@ def draw_services(dice: Dice) -> Project:
     return project
 
 
+def encrypt_the_suite(dice: Dice, project: Project) -> None:
+    project.programs.add("api.pem")
+    project.roles["app"]["command"].append("https=yes")
+    project.top["test"]["env"] = {"HTTPS": "yes"}
+
+
 def campaign(dice: Dice) -> Map:
     fault = {dice["fault"].partition("/")[0]: FAULTS[dice["fault"]]}
     steps: list[Map] = [{"at": "500ms", "for": "3s", "fault": fault}]

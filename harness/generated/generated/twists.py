@@ -82,6 +82,12 @@ VARIED = {"form": "roles plain images", "sync": "fsync", "copy": "write"}
 MIGRATED = {"seeded": "yes", "migration": "yes"}
 VARY_SYNC = changes.setting("vary.options.sync", ["fsync", "fdatasync"])
 CRASH = {"way": "crash", "may_lose": "no"}
+SUITE = {
+    "services": "yes",
+    "fault": "own-closed",
+    "suite": "yes",
+    "ends-by-request": "no",
+}
 SIGNAL = r"SIGSEGV|SIGABRT|signal (11|6)\b"
 
 
@@ -1004,15 +1010,13 @@ TWISTS: dict[str, Twist] = {
         for bug, limits in services.BUGS.items()
     },
     "suite-goes-on-after-a-status": Twist(
-        {
-            "services": "yes",
-            "fault": "own-closed",
-            "suite": "yes",
-            "ends-by-request": "no",
-        },
+        SUITE,
         change=changes.setting("test.env", {"ORDERS": "45"}),
         is_innocent=True,
         weight=1,
+    ),
+    "suite-hides-a-status-in-tls": Twist(
+        SUITE, change=services.encrypt_the_suite, is_innocent=True, weight=1
     ),
     # Storage engines
     "engine-no-flush": Twist(CRASH, {"bug": "no-flush"}, hide=changes.pipe("verify")),

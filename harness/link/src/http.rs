@@ -13,28 +13,36 @@ pub struct Statuses {
     pub errors: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
+    /// Connections that begin with a handshake of TLS, and so may hide statuses. Databases agree on TLS in plain text first.
+    pub encrypted: u64,
     /// The ports of the last outage, whose body may come in further segments.
     ports: [u16; 2],
+    /// The ports of the last segment.
+    latest: [u16; 2],
 }
 
 impl Statuses {
     /// Nothing so far.
-    pub const NONE: Statuses = Statuses::of([0; 3]);
+    pub const NONE: Statuses = Statuses::of([0; 4]);
 
     /// The reverse of [`Statuses::numbers`].
-    pub const fn of([outages, errors, others]: [u64; 3]) -> Statuses {
-        Statuses { outages, errors, others, ports: [0; 2] }
+    pub const fn of([outages, errors, others, encrypted]: [u64; 4]) -> Statuses {
+        Statuses { outages, errors, others, encrypted, ports: [0; 2], latest: [0; 2] }
     }
 
     /// The counts, as the result of a system call.
-    pub fn numbers(&self) -> [u64; 3] {
-        [self.outages, self.errors, self.others]
+    pub fn numbers(&self) -> [u64; 4] {
+        [self.outages, self.errors, self.others, self.encrypted]
     }
 
     /// Counts a segment between these ports that begins with `head`.
     pub fn add(&mut self, ports: [u16; 2], head: &[u8]) {
+        if head.is_empty() {
+            return;
+        }
+        let is_server_hello = matches!(head, [22, 3, _, _, _, 2, ..]);
+        self.encrypted += u64::from(core::mem::replace(&mut self.latest, ports) != ports && is_server_hello);
         match head {
-            [] => {}
             [b'H', b'T', b'T', b'P', b'/', b'1', b'.', _, b' ', status @ ..] => {
                 let is_outage = matches!(status, [b'5', b'0', b'2'..=b'4', ..]);
                 self.ports = if is_outage { ports } else { [0; 2] };
@@ -67,7 +75,19 @@ mod tests {
             (1, "HTTP/1.1 501", [1, 2, 5]),
         ] {
             seen.add([80, port], head.as_bytes());
-            assert_eq!(seen.numbers(), expected, "{head}");
+            assert_eq!(seen.numbers()[..3], expected, "{head}");
+        }
+    }
+
+    #[test]
+    fn tls_hides_statuses_only_if_it_begins_the_connection() {
+        const HELLO: &[u8] = &[22, 3, 3, 0, 122, 2, 0];
+        let mut seen = Statuses::NONE;
+        for (port, head, expected) in
+            [(1, &b"S"[..], 0), (1, HELLO, 0), (2, &[23, 3, 3, 0, 122, 2], 0), (3, b"", 0), (3, HELLO, 1)]
+        {
+            seen.add([443, port], head);
+            assert_eq!(seen.encrypted, expected, "{port} {head:?}");
         }
     }
 }

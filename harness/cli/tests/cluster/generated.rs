@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 159] = [
+const NIGHTLY: [(&str, &str, &str); 160] = [
+    ("encrypted_status", "1-3", "twist=suite-hides-a-status-in-tls"),
     ("ignored_status", "1-2", "twist=suite-goes-on-after-a-status"),
     (
         "cached_errors_beside_hiccups_and_counters",

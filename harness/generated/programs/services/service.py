@@ -114,6 +114,10 @@ server, api = Server(("", 7000), Handler), http.client.HTTPConnection("api")
 tls = ssl.create_default_context(cafile=PEM) if "tls" in SETTINGS else None
 if tls and "mutual" in SETTINGS:
     tls.load_cert_chain(PEM)
+if "https" in SETTINGS:
+    own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    own.load_cert_chain(PEM)
+    server.socket = own.wrap_socket(server.socket, True, False)
 if IS_API:
     journal = os.open("journal", os.O_RDWR | os.O_APPEND | os.O_CREAT)
     os.fsync(os.open(".", os.O_RDONLY))

@@ -4,12 +4,17 @@ import http.client
 import json
 import os
 import secrets
+import ssl
 import time
 import unittest
 
 
 def post(path: str) -> tuple[bool, bytes]:
     app = http.client.HTTPConnection("app", 7000, timeout=2)
+    if "HTTPS" in os.environ:
+        context = ssl.create_default_context(cafile="api.pem")
+        context.check_hostname = False
+        app = http.client.HTTPSConnection("app", 7000, timeout=2, context=context)
     app.request("POST", path)
     reply = app.getresponse()
     return reply.status == 200, reply.read()

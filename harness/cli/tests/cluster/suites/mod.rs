@@ -88,6 +88,16 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         Test::new("a_final_command_may_meet_a_stale_pool", evidence::a_final_command_may_meet_a_stale_pool)
             .nightly(),
+        Test::new("an_encrypted_status_convicts_nobody_in_a_simulation", || {
+            evidence::an_encrypted_status_convicts_nobody("simulated")
+        })
+        .needs_program("openssl", "openssl")
+        .nightly(),
+        clusters("an_encrypted_status_convicts_nobody_on_local", || {
+            evidence::an_encrypted_status_convicts_nobody("local")
+        })
+        .needs_program("openssl", "openssl")
+        .nightly(),
         Test::new(
             "a_suite_whose_traffic_is_unseen_convicts_nobody",
             evidence::unseen_traffic_convicts_nobody,

@@ -39,7 +39,9 @@ impl Doubt {
     /// Whether this case, or something that has passed before it, got a server's error. It may have ignored that, and an
     /// experiment cannot tell, because it refuses the connection instead.
     fn may_have_ignored_status(&self, case: &Case) -> bool {
-        self.own.exposure(case).is_turned_away
+        let seen = self.own.exposure(case);
+        seen.is_turned_away
+            || seen.may_hide_status
             || self.own.has_survived_status(Some(case))
             || self.earlier.iter().any(|it| it.has_survived_status(None))
     }

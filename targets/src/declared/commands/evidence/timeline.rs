@@ -69,6 +69,8 @@ pub(in crate::declared::commands) struct Timeline {
     pub(super) calm_errors: Vec<Range<Duration>>,
     /// Whether a connection to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
+    /// When it has first got an encrypted reply during a fault or shortly after one. That may have reported an outage.
+    pub(super) first_hidden_status: Option<Duration>,
 }
 
 /// What the network has done while one test case ran.
@@ -88,6 +90,8 @@ pub(in crate::declared::commands) struct Exposure {
     pub is_turned_away: bool,
     /// Whether the node of the last break or such error has served it since.
     pub has_got_over: bool,
+    /// Whether it or an earlier case may have got such an error over TLS.
+    pub may_hide_status: bool,
 }
 
 impl Timeline {
@@ -141,6 +145,7 @@ impl Timeline {
             follows_break: before.iter().any(|it| it.harm.is_some()),
             ends_turned_away,
             is_turned_away: during.iter().any(is_turned_away),
+            may_hide_status: self.first_hidden_status.is_some_and(|it| it <= time.end),
         }
     }
 
@@ -151,6 +156,11 @@ impl Timeline {
 
     pub fn last_request(&self) -> Duration {
         self.samples.iter().rfind(|it| it.requests > 0).map_or(Duration::ZERO, |it| it.time.end)
+    }
+
+    /// Drops the doubt about encrypted replies, for an execution whose failures are judged in another way.
+    pub fn trust_encrypted(&mut self) {
+        self.first_hidden_status = None;
     }
 
     /// Takes the last request of a case for refused. That stands in for an outage behind the server, which the test only heard of.

@@ -20,6 +20,7 @@ pub(in crate::declared::commands) fn weigh(
         Sign::Mixed if is_unanswered && seen.has_traffic => Some(Cause::Outage),
         _ if seen.is_broken || seen.follows_break || may_have_leftovers => None,
         Sign::Assertion if is_unanswered => Some(Cause::Unclear),
+        Sign::Assertion if seen.may_hide_status => None,
         _ => Some(sign.cause()),
     }
 }
@@ -31,8 +32,8 @@ mod tests {
     /// The rules as the manual states them, for every possible exposure.
     #[test]
     fn only_an_undisturbed_assertion_is_convicted_and_none_with_an_answer_is_excused() {
-        for bits in 0..64 {
-            let [has_traffic, has_answer, is_broken, ends_broken, follows_break, leftovers] =
+        for bits in 0..128 {
+            let [has_traffic, has_answer, is_broken, ends_broken, follows_break, leftovers, may_hide_status] =
                 std::array::from_fn(|at| bits >> at & 1 == 1);
             if ends_broken && !is_broken || (has_answer || is_broken) && !has_traffic {
                 continue;
@@ -43,6 +44,7 @@ mod tests {
                 is_broken,
                 ends_broken,
                 follows_break,
+                may_hide_status,
                 ..Exposure::default()
             };
             let is_calm = !is_broken && !follows_break && !leftovers && has_answer == has_traffic;
@@ -50,7 +52,7 @@ mod tests {
                 let cause = weigh(sign, seen, leftovers);
                 assert_eq!(
                     cause == Some(Cause::WrongAnswer),
-                    sign == Sign::Assertion && is_calm,
+                    sign == Sign::Assertion && is_calm && !may_hide_status,
                     "{sign:?} {seen:?}"
                 );
                 let must_count = has_answer && matches!(sign, Sign::Assertion | Sign::Mixed)

@@ -1,13 +1,23 @@
-"""Passes the path of each request of HTTP on to `server.py`. The argument is its status while that is away, except for `static`."""
+"""Passes the path of each request of HTTP on to `server.py`. The argument is its status while that is away, except for `static`.
+
+It uses TLS if `both.pem` is beside it.
+"""
 
 import contextlib
+import pathlib
 import socket
 import sys
 
 listener = socket.create_server(("", 8000))
+if (pem := pathlib.Path(__file__).with_name("both.pem")).exists():
+    import ssl
+
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pem)
+    listener = context.wrap_socket(listener, True, False)
 is_pool_stale = False
 while True:
-    with listener.accept()[0] as peer, contextlib.suppress(OSError, IndexError):
+    with contextlib.suppress(OSError, IndexError), listener.accept()[0] as peer:
         request, length = peer.recv(999).split()[1][1:], b""
         with (
             contextlib.suppress(OSError),

@@ -1,5 +1,7 @@
 //! Failures of a real runner are judged by their connections and by experiment.
 
+use std::process::Command;
+
 use super::{PYTHON, Project, expect};
 
 const KILL: &str = "time_limit: 3s\nschedule: {at: 500ms, for: 1s, fault: kill}";
@@ -140,6 +142,23 @@ pub fn a_final_command_may_meet_a_stale_pool() {
 pub fn unseen_traffic_convicts_nobody() {
     let class = "AsksAFront], on: app, env: {PYTHONPATH: '{dir}'}, outage: [unused";
     expect(&mut behind_a_front(class, 503, "none").campaign("simulated", SHORT_KILL), 2, &["cannot tell"]);
+}
+
+pub fn an_encrypted_status_convicts_nobody(provider: &str) {
+    for (class, bug, code, text) in [
+        ("AsksOverTls", "none", 2, "came over TLS near a fault"),
+        ("RetriesOverTls", "none", 0, ""),
+        ("RetriesOverTls", "forgets", 2, "items are gone"),
+        ("RetriesOverTls], wrong_answer: [are gone", "forgets", 1, "items are gone"),
+    ] {
+        let project = behind_a_front(class, 503, bug);
+        let make = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=app -keyout - >both.pem";
+        let made = Command::new("sh").args(["-c", make]).current_dir(project.path()).output().unwrap();
+        assert!(made.status.success(), "{made:?}");
+        let keys =
+            "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 2s, fault: kill, on: db}";
+        expect(&mut project.campaign(provider, keys), code, &[text]);
+    }
 }
 
 pub fn a_last_status_hides_no_other() {

@@ -192,6 +192,34 @@ class AsksAFront(unittest.TestCase):
         self.assertTrue(get(item()))
 
 
+class AsksOverTls(unittest.TestCase):
+    def get(self, request):
+        import http.client
+        import ssl
+
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        front = http.client.HTTPSConnection("app", 8000, timeout=5, context=context)
+        front.request("GET", "/" + request)
+        with front.getresponse() as reply:
+            return int(reply.read()) if reply.status == 200 else None
+
+    def test_adds(self):
+        self.assertTrue(self.get(item()))
+
+
+class RetriesOverTls(AsksOverTls):
+    def patiently(self, request):
+        while (length := self.get(request)) is None:
+            time.sleep(0.1)
+        return length
+
+    def test_adds(self):
+        before = self.patiently(item())
+        time.sleep(1)
+        self.assertGreaterEqual(self.patiently("?"), before, "items are gone")
+
+
 class AsksTwice(unittest.TestCase):
     def test_adds(self):
         get("static")

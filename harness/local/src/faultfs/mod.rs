@@ -19,6 +19,7 @@ mod anchor;
 mod attributes;
 pub mod bench;
 mod damage;
+mod decisions;
 mod files;
 mod folders;
 mod journal;

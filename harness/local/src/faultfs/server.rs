@@ -1,8 +1,7 @@
-//! The kernel's requests: decides what faults make of each, lets the file system do it, and answers.
+//! The kernel's requests: asks what faults make of each, lets the file system do it, and answers.
 
 use std::ffi::{OsStr, OsString};
 use std::io;
-use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -36,45 +35,6 @@ pub(super) struct Server {
 impl Server {
     pub fn new(shared: Arc<Shared>) -> Self {
         Server { shared }
-    }
-
-    /// What faults make of a call on a file.
-    fn decide(&self, call: DiskCall, ino: u64, bytes: u64, grows: impl FnOnce() -> bool) -> DiskDecision {
-        if !self.shared.rules.any() {
-            return DiskDecision::default();
-        }
-        let path = self.shared.tree().path(ino).unwrap_or_default();
-        self.shared.rules.decide(call, path.as_os_str().as_encoded_bytes(), bytes, grows(), Instant::now())
-    }
-
-    /// What faults make of a write, and how many bytes it writes. A store to a mapping has happened already, so it always has room.
-    fn decide_write(
-        &self,
-        ino: u64,
-        open: &OpenFile,
-        range: Range<u64>,
-        is_mapped: bool,
-    ) -> io::Result<(DiskDecision, u32)> {
-        let (rules, length) = (&self.shared.rules, range.end - range.start);
-        if !rules.any() {
-            return Ok((DiskDecision::default(), length as u32));
-        }
-        let fitting =
-            if is_mapped { length } else { lock(&open.state.room).fitting(open.size()?, range.clone()) };
-        let decision = self.decide(DiskCall::Write, ino, length, || fitting < length);
-        Ok(match rules.shorten(&decision, &ino.to_le_bytes(), range, fitting) {
-            Some(bytes) => (DiskDecision { refuse: None, ..decision }, bytes as u32),
-            None => (decision, length as u32),
-        })
-    }
-
-    /// What faults make of a call on a name.
-    fn decide_place(&self, call: DiskCall, place: &Place, grows: bool) -> DiskDecision {
-        if !self.shared.rules.any() {
-            return DiskDecision::default();
-        }
-        let path = self.shared.tree().path_of(place).unwrap_or_default();
-        self.shared.rules.decide(call, path.as_os_str().as_encoded_bytes(), 0, grows, Instant::now())
     }
 
     /// Does what a call asks, unless it is refused, and answers when it is time.
@@ -224,7 +184,7 @@ impl Filesystem for Server {
         let open = handle.and_then(|handle| self.shared.handle(handle.0).ok());
         let decision = match size {
             None => DiskDecision::default(),
-            Some(_) => self.decide(DiskCall::Truncate, ino.0, 0, || false),
+            Some(_) => self.shared.decide(DiskCall::Truncate, ino.0, 0, || false),
         };
         let work = || {
             if kill_suid_gid {
@@ -260,7 +220,7 @@ impl Filesystem for Server {
         reply: ReplyEntry,
     ) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Create, &place, true);
+        let decision = self.shared.decide_place(DiskCall::Create, &place, true);
         self.answer_entry(decision, || self.shared.make_node(place, kind, creator(owner, mode)), reply);
     }
 
@@ -276,7 +236,7 @@ impl Filesystem for Server {
         reply: ReplyEntry,
     ) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Create, &place, true);
+        let decision = self.shared.decide_place(DiskCall::Create, &place, true);
         self.answer_entry(decision, || self.shared.make_folder(place, creator(owner, mode)), reply);
     }
 
@@ -291,26 +251,26 @@ impl Filesystem for Server {
         reply: ReplyEntry,
     ) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Create, &place, true);
+        let decision = self.shared.decide_place(DiskCall::Create, &place, true);
         let creator = creator(owner, Mode::from_bits_retain(0o777));
         self.answer_entry(decision, || self.shared.make_symlink(place, target, creator), reply);
     }
 
     fn link(&self, _: &Request, ino: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Create, &place, true);
+        let decision = self.shared.decide_place(DiskCall::Create, &place, true);
         self.answer_entry(decision, || self.shared.link(ino.0, place), reply);
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Remove, &place, false);
+        let decision = self.shared.decide_place(DiskCall::Remove, &place, false);
         self.answer_empty(decision, || self.shared.remove(&place, false), reply);
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Remove, &place, false);
+        let decision = self.shared.decide_place(DiskCall::Remove, &place, false);
         self.answer_empty(decision, || self.shared.remove(&place, true), reply);
     }
 
@@ -326,12 +286,12 @@ impl Filesystem for Server {
         reply: ReplyEmpty,
     ) {
         let (from, to) = (place(parent, name), place(new_parent, new_name));
-        let decision = self.decide_place(DiskCall::Rename, &from, false);
+        let decision = self.shared.decide_place(DiskCall::Rename, &from, false);
         self.answer_empty(decision, || self.shared.rename(&from, &to, flags.bits()), reply);
     }
 
     fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, _kill_suid_gid: bool, reply: ReplyOpen) {
-        let decision = self.decide(DiskCall::Open, ino.0, 0, || false);
+        let decision = self.shared.decide(DiskCall::Open, ino.0, 0, || false);
         let work = || Ok(self.shared.add_handle(self.shared.open(ino.0, flags.0)?));
         self.answer(decision, work, move |result| match result {
             Ok(handle) => reply.opened(FileHandle(handle), FopenFlags::empty()),
@@ -353,7 +313,7 @@ impl Filesystem for Server {
         reply: ReplyCreate,
     ) {
         let place = place(parent, name);
-        let decision = self.decide_place(DiskCall::Create, &place, true);
+        let decision = self.shared.decide_place(DiskCall::Create, &place, true);
         self.answer_created(decision, || self.shared.create(place, creator(owner, mode), flags.0), reply);
     }
 
@@ -369,7 +329,7 @@ impl Filesystem for Server {
         _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
-        let decision = self.decide(DiskCall::Create, parent.0, 0, || true);
+        let decision = self.shared.decide(DiskCall::Create, parent.0, 0, || true);
         self.answer_created(decision, || self.shared.create_nameless(parent.0, creator(owner, mode)), reply);
     }
 
@@ -416,7 +376,7 @@ impl Filesystem for Server {
         _owner: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        let decision = self.decide(DiskCall::Read, ino.0, size.into(), || false);
+        let decision = self.shared.decide(DiskCall::Read, ino.0, size.into(), || false);
         let work = || self.shared.read(&*self.shared.handle(handle.0)?, offset, size as usize);
         self.answer(decision, work, move |result| match result {
             Ok(data) => reply.data(&data),
@@ -445,7 +405,7 @@ impl Filesystem for Server {
             self.shared.note_mapping(&open.state, &open.state.is_mapped);
         }
         let (decision, length) =
-            match self.decide_write(ino.0, &open, offset..offset + data.len() as u64, is_mapped) {
+            match self.shared.decide_write(ino.0, &open, offset..offset + data.len() as u64, is_mapped) {
                 Ok(decided) => decided,
                 Err(error) => return reply.error(error.into()),
             };
@@ -494,7 +454,7 @@ impl Filesystem for Server {
         if data_only && range.end == u64::MAX {
             self.shared.note_mapping(&open.state, &open.state.has_data_flush);
         }
-        let decision = self.decide(DiskCall::Fsync, ino.0, 0, || false);
+        let decision = self.shared.decide(DiskCall::Fsync, ino.0, 0, || false);
         let work = || {
             self.shared.rules.counts.fsyncs.add(1);
             if decision.lost { Ok(()) } else { self.shared.sync(&open, range, data_only) }
@@ -503,7 +463,7 @@ impl Filesystem for Server {
     }
 
     fn fsyncdir(&self, _: &Request, ino: INodeNo, _: FileHandle, _data_only: bool, reply: ReplyEmpty) {
-        let decision = self.decide(DiskCall::FsyncFolder, ino.0, 0, || false);
+        let decision = self.shared.decide(DiskCall::FsyncFolder, ino.0, 0, || false);
         let work = || {
             self.shared.rules.counts.fsyncs.add(1);
             if decision.lost { Ok(()) } else { self.shared.sync_folder(ino.0) }
@@ -525,7 +485,7 @@ impl Filesystem for Server {
         if request != super::whole_flush::REQUEST {
             return reply.error(Errno::from_i32(libc::ENOTTY));
         }
-        let decision = self.decide(DiskCall::Fsync, ino.0, 0, || false);
+        let decision = self.shared.decide(DiskCall::Fsync, ino.0, 0, || false);
         let work = || {
             self.shared.rules.counts.fsyncs.add(1);
             if !decision.lost {
@@ -555,7 +515,7 @@ impl Filesystem for Server {
             Err(error) => return reply.error(error.into()),
         };
         let grows = || lock(&open.state.room).lacks_for(size, offset..offset + length, mode);
-        let decision = self.decide(DiskCall::Truncate, ino.0, 0, grows);
+        let decision = self.shared.decide(DiskCall::Truncate, ino.0, 0, grows);
         let work = || self.shared.allocate(&open, offset, length, mode);
         self.answer_empty(decision, work, reply);
     }

@@ -110,7 +110,7 @@ async fn run_marked(
     if gaps.halt.is_some() && !has_log() {
         begin_log(&dir, header).map_err(|e| Error::io(format!("{LOG_FILE} cannot be written"), e))?;
     }
-    let ended = ended.map_err(|error| match (error, gaps::refusals(&gaps)) {
+    let ended = ended.map_err(|error| match (error, gaps::refusals(&gaps, gaps::ON_LOCAL)) {
         (Error::Broken(why), Some(hint)) if !has_log() => Error::Broken(format!("{why}\n{hint}")),
         (error, _) => error,
     });

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use squall_checkers::{Valid, Verdict};
 use squall_facts::UNTESTED;
+use squall_facts::notes::CrashSearch;
 use squall_history::History;
 use squall_reports::Facts;
 use squall_reports::internal::MAY_NOT_REPEAT;
@@ -12,6 +13,9 @@ use squall_simulated::internal::{Halt, hardware_random, real_counter, refused_at
 use squall_simulated::{Gaps, Inputs, Summary};
 
 const CHECK: &str = "simulation";
+pub(super) const ON_LOCAL: &str = "use the provider `local`";
+/// Only the simulation can try crash states.
+const WITHOUT_CRASH_STATES: &str = "use a `workload` under `power-loss` on the provider `local`";
 const COUNTED_SPIN: &str = "a thread spun without system calls and counted its rounds; if the program uses that count, \
                             such as in statistics that it writes, the same seed may give another run";
 
@@ -73,13 +77,14 @@ impl Simulated {
 pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
     facts.hash.clone_from(&gaps.hash);
     let mut own = Verdict::valid(CHECK);
+    let cure = if CrashSearch::all(history).next().is_some() { WITHOUT_CRASH_STATES } else { ON_LOCAL };
     let is_violated = verdicts.iter().any(|verdict| verdict.valid == Valid::No);
     let missing =
         if gaps.unsupported.is_empty() && is_violated { &gaps.attributes } else { &gaps.unsupported };
     if !missing.is_empty() {
         verdicts.clear();
         let list = missing.join("; ");
-        own = Verdict::unknown(CHECK, format!("not simulated: {list}; use the provider `local`"));
+        own = Verdict::unknown(CHECK, format!("not simulated: {list}; {cure}"));
         own.warnings.extend(facts.error.take().map(|error| format!("perhaps as a consequence: {error}")));
     } else if let Some(halt) = &gaps.halt {
         let verdict = super::halt::verdict(halt, history, verdicts, facts);
@@ -87,11 +92,10 @@ pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verd
     }
     let failed = facts.error.is_some() || verdicts.iter().any(|verdict| verdict.valid != Valid::Yes);
     if failed {
-        own.warnings.extend(refusals(gaps));
+        own.warnings.extend(refusals(gaps, cure));
     } else if let Some(call) = gaps.attributes.first().filter(|_| missing.is_empty()) {
-        own.warnings.push(format!(
-            "{UNTESTED}extended attributes, because the simulation refused {call}; use the provider `local`"
-        ));
+        own.warnings
+            .push(format!("{UNTESTED}extended attributes, because the simulation refused {call}; {cure}"));
     }
     let drawing = (!gaps.hardware_random.is_empty()).then(|| {
         format!(
@@ -117,10 +121,9 @@ pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verd
 }
 
 /// A hint for a run that has failed, if a call was refused.
-pub(super) fn refusals(gaps: &Simulated) -> Option<String> {
+pub(super) fn refusals(gaps: &Simulated, cure: &str) -> Option<String> {
     let list = gaps.refused.join("; ");
-    (!list.is_empty())
-        .then(|| format!("the simulation refused {list}; without a fallback, use the provider `local`"))
+    (!list.is_empty()).then(|| format!("the simulation refused {list}; without a fallback, {cure}"))
 }
 
 #[cfg(test)]
@@ -141,6 +144,15 @@ mod tests {
             let [only] = &verdicts[..] else { panic!("{verdicts:?}") };
             assert!(only.valid == Valid::Unknown && only.reason.as_ref().unwrap().contains("ptrace"));
         }
+    }
+
+    #[test]
+    fn crash_states_are_not_sent_to_a_provider_without_them() {
+        let gaps = Simulated { unsupported: vec!["ptrace".into()], ..Simulated::default() };
+        let (mut history, mut verdicts) = (History::default(), Vec::new());
+        history.notes.push(CrashSearch { states: None, gap: None, outside: Vec::new() }.note(None, ""));
+        apply(&gaps, &history, &mut verdicts, &mut Facts::default());
+        assert!(verdicts[0].reason.as_ref().unwrap().ends_with(WITHOUT_CRASH_STATES));
     }
 
     #[test]

@@ -57,7 +57,7 @@ pub struct DoctorArgs {
 /// More flags of `doctor`. The struct with the others is released with public fields, so it cannot gain any.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub(crate) struct MoreDoctorArgs {
-    /// Number of nodes to start the target on [default: 3]
+    /// Number of nodes to start the target on [default: 3, or 1 with `may_lose`]
     #[arg(short, long, value_name = "N", requires = "target", value_parser = clap::value_parser!(u32).range(1..=MAX_NODES))]
     pub nodes: Option<u32>,
     /// Also harm the target on purpose, and say what its test's checks notice

@@ -15,6 +15,7 @@ use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
 use squall_engine::described::{COMMANDS, HEALTH, OWN, client_nodes, nodes_of_roles};
+use squall_engine::losses::{MayLose, PREFIX};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
@@ -141,17 +142,21 @@ fn trial_on(
         }
     };
     let size = nodes_of_roles(&*target).or(descriptions(registry).only_size(cell));
-    let nodes = more.nodes.map(|nodes| nodes as usize).or(size).unwrap_or(DEFAULT_NODES as usize);
-    descriptions(registry).check_nodes(cell, nodes)?;
+    let given = more.nodes.map(|nodes| nodes as usize).or(size);
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
         let made = (kind.build)(&Json::Null);
         made.is_ok_and(|workload| suits(&*target, &*workload))
     };
-    let kind = registry.workloads().iter().find(fits).ok_or_else(|| {
+    // Like `squall run`, it prefers the workload that allows for `may_lose`, which needs a single node.
+    let may_lose = MayLose::of(&*target).is_some() && given.is_none_or(|it| it == 1);
+    let weaker = registry.workloads().iter().filter(|it| may_lose && it.name == PREFIX);
+    let kind = weaker.chain(registry.workloads()).find(fits).ok_or_else(|| {
         let needs: Vec<String> =
             registry.workloads().iter().map(|w| format!("{} ({})", w.name, w.needs)).collect();
         Refused::new(format!("its `supports` fits no workload: {}", needs.join("; ")))
     })?;
+    let nodes = given.unwrap_or(if kind.name == PREFIX { 1 } else { DEFAULT_NODES as usize });
+    descriptions(registry).check_nodes(cell, nodes)?;
     let workload = (kind.build)(&Json::Null)?;
     let dir = tempfile::Builder::new()
         .prefix("squall-doctor-")

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use crate::documented::root;
 use crate::needs::python;
-use crate::support::{Done, finish, only_run, run};
+use crate::support::{Done, finish, only_run, run, squall};
 
 const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/storage");
 
@@ -37,6 +37,8 @@ pub fn tests() -> Vec<Test> {
             })
             .nightly(),
         Test::new("a_store_may_lose_only_a_recent_tail", only_a_recent_tail_may_be_lost).needs(python),
+        Test::new("doctor_tries_the_workload_of_a_store_that_may_lose", doctor_allows_for_losses)
+            .needs(python),
         Test::new("crash_states_are_previewed_and_reported_as_such", crash_states_are_named),
         Test::new("a_mistyped_condition_of_may_lose_is_noticed", mistyped_conditions_are_noticed),
         Test::new("invariants_are_checked_on_logs_and_probes", invariants_are_checked),
@@ -213,12 +215,25 @@ fn mistyped_conditions_are_noticed() {
     assert!(right.contains("1 run") && !right.contains("may_lose"), "{right}");
 }
 
+fn lossy_store(way: &str, promise: &str) -> String {
+    format!(
+        "ports: {{client: 7000}}\nsupports: [read, write]\nready: {{port: client}}\n{promise}\n\
+         programs: [{{name: server, command: [python3, {HERE}/server.py, {way}]}}]\nclient: {{command: [python3, {HERE}/client.py]}}\n"
+    )
+}
+
+fn doctor_allows_for_losses() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("target.yaml");
+    std::fs::write(&file, format!("name: t\n{}", lossy_store("log", "may_lose: 1s"))).expect("a description");
+    let flags = ["--provider", "simulated", "--format", "json"];
+    let done = finish(squall().env("TMPDIR", dir.path()).arg("doctor").arg(&file).args(flags));
+    assert_eq!((done.code, done.json["workload"].as_str()), (Some(0), Some("prefix")), "{}", done.json);
+}
+
 fn only_a_recent_tail_may_be_lost() {
     let server = |way: &str, promise: &str, flags: &[&str]| {
-        let description = format!(
-            "ports: {{client: 7000}}\nsupports: [read, write]\nready: {{port: client}}\n{promise}\n\
-             programs: [{{name: server, command: [python3, {HERE}/server.py, {way}]}}]\nclient: {{command: [python3, {HERE}/client.py]}}\n"
-        );
+        let description = lossy_store(way, promise);
         let usual = [
             "--provider",
             "simulated",

@@ -94,7 +94,13 @@ def draw_services(dice: Dice) -> Project:
 def encrypt_the_suite(dice: Dice, project: Project) -> None:
     project.programs.add("api.pem")
     project.roles["app"]["command"].append("https=yes")
-    project.top["test"]["env"] = {"HTTPS": "yes"}
+    project.top["test"].setdefault("env", {})["HTTPS"] = "yes"
+
+
+def move_the_suite_to_its_server(dice: Dice, project: Project) -> None:
+    test = project.top["test"]
+    test |= {"on": "app", "workload": "python3 -m unittest test_orders"}
+    test.setdefault("env", {})["PYTHONPATH"] = "{dir}"
 
 
 def campaign(dice: Dice) -> Map:

@@ -1011,12 +1011,22 @@ TWISTS: dict[str, Twist] = {
     },
     "suite-goes-on-after-a-status": Twist(
         SUITE,
-        change=changes.setting("test.env", {"ORDERS": "45"}),
+        change=changes.setting("test.env.ORDERS", "45"),
         is_innocent=True,
         weight=1,
     ),
     "suite-hides-a-status-in-tls": Twist(
         SUITE, change=services.encrypt_the_suite, is_innocent=True, weight=1
+    ),
+    "suite-runs-on-its-server": Twist(
+        SUITE, change=services.move_the_suite_to_its_server, is_innocent=True, weight=1
+    ),
+    "suite-expects-an-error": Twist(
+        SUITE,
+        change=changes.setting("test.env.NONSENSE", "yes"),
+        named="around outages",
+        is_innocent=True,
+        weight=1,
     ),
     # Storage engines
     "engine-no-flush": Twist(CRASH, {"bug": "no-flush"}, hide=changes.pipe("verify")),

@@ -33,7 +33,9 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 160] = [
+const NIGHTLY: [(&str, &str, &str); 162] = [
+    ("unseen_traffic", "1-2", "twist=suite-runs-on-its-server"),
+    ("expected_error", "1-2", "twist=suite-expects-an-error"),
     ("encrypted_status", "1-3", "twist=suite-hides-a-status-in-tls"),
     ("ignored_status", "1-2", "twist=suite-goes-on-after-a-status"),
     (

@@ -65,6 +65,8 @@ def call(path: str, key: str) -> tuple[int, bytes]:
 
 
 def order(path: str, _key: str) -> tuple[int, bytes]:
+    if path == "/nonsense":
+        return 500, b""
     if "hiccup" in SETTINGS and path.startswith("/pages/") and next(views) == 1:
         return 503, b""
     for attempt in range(0 if path in failed_pages else 2):

@@ -32,3 +32,8 @@ class Orders(unittest.TestCase):
         if not is_ok:
             raise ConnectionError("the books are unavailable")
         self.assertEqual(json.loads(books).count(order), 1)
+
+    if "NONSENSE" in os.environ:
+
+        def test_nonsense_is_an_error(self) -> None:
+            self.assertFalse(post("/nonsense")[0])

@@ -90,7 +90,10 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     for part in _grouped(error):
         note_own_source(part, meta)
     is_built_in = type(error).__module__ == "builtins"
-    is_outage = is_built_in and isinstance(error, (OSError, EOFError))
+    is_about_data = isinstance(error, (FileNotFoundError, FileExistsError))
+    is_outage = (
+        is_built_in and isinstance(error, (OSError, EOFError)) and not is_about_data
+    )
     if is_outage or _is_network(error) or _is_network(error.__cause__):
         return
     import opcode

@@ -61,6 +61,14 @@ class Strays:
             self.report(failure.exc_value)
 
         threading.excepthook = hook
+        start = threading.Thread.start
+
+        # A function may import `concurrent.futures` just before it uses a pool.
+        def watch_and_start(thread: threading.Thread) -> None:
+            self.watch()
+            start(thread)
+
+        threading.Thread.start = watch_and_start  # type: ignore[assignment, method-assign]
 
     def watch_tasks(self) -> None:
         import asyncio

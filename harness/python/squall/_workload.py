@@ -20,6 +20,7 @@ H = TypeVar("H", bound=Handler)
 C = TypeVar("C", bound=Callable[..., Any])
 
 _WORKERS_MAX = 10_000
+_ORIGINALS_MAX = 10_000
 
 #: The options of the target. They are filled in before any function is called.
 options: dict[str, Any] = {}
@@ -117,13 +118,22 @@ class Model:
 
     def __init__(self, initial: Any, step: Step) -> None:
         self.initial, self.step = initial, step
+        # The states that JSON changes, as the model has returned them, by their text.
+        self._originals: dict[str, Any] = {}
 
     def answer(self, request: dict[str, Any]) -> list[Any]:
         """The states that are possible after a request `init` or `step`."""
         if request["type"] == "init":
-            return [self.initial]
-        op = Op(request["operation"])
-        returned = self.step(request["state"], op)
+            states = [self.initial]
+        else:
+            states = self._checked_successors(request["state"], request["operation"])
+        for state in states if len(self._originals) < _ORIGINALS_MAX else ():
+            if json.loads(json.dumps(state)) != state:
+                self._originals[_text(state)] = state
+        return states
+
+    def _successors(self, state: Any, op: Op) -> list[Any]:
+        returned = self.step(state, op)
         pairs = list(returned) if isinstance(returned, Iterator) else [returned]
         if not all(isinstance(pair, tuple) and len(pair) == 2 for pair in pairs):
             raise TypeError(f"a model must return (state, result), not {pairs}")
@@ -133,6 +143,32 @@ class Model:
             for state, result in pairs
             if op.outcome != "ok" or json.loads(json.dumps(result)) == op.result
         ]
+
+    def _checked_successors(self, state: Any, operation: dict[str, Any]) -> list[Any]:
+        """A model that looks up a number or a tuple would silently miss it after JSON, and convict a correct system."""
+        text = _text(state) if self._originals else ""
+        states = self._successors(state, Op(operation))
+        if text not in self._originals:
+            return states
+        import copy
+
+        original = self._originals[text]
+        try:
+            meant = self._successors(copy.deepcopy(original), Op(operation))
+        except (TypeError, AttributeError, LookupError):
+            # The model relies on the conversion.
+            return states
+        if set(map(_text, meant)) != set(map(_text, states)):
+            raise TypeError(
+                f"the model's state {original!r:.200} comes back from JSON as {text:.200}, "
+                "which gives another result; use lists for tuples, and strings as keys"
+            )
+        return meant
+
+
+def _text(state: Any) -> str:
+    """The same for all states that are equal as JSON."""
+    return json.dumps(json.loads(json.dumps(state)), sort_keys=True)
 
 
 class Operation(NamedTuple):

@@ -127,6 +127,13 @@ impl Deployment {
         }
     }
 
+    /// Awaits `work` that is meant to fail, and forgets the children that fail on this node meanwhile.
+    #[doc(hidden)]
+    pub async fn excusing_children<T>(&self, node: usize, work: impl Future<Output = T>) -> T {
+        let _ending = self.begin_ending(node);
+        work.await
+    }
+
     /// A program has ended, and may have passed on the failure of a child.
     pub(crate) fn note_exit_of_parent(&self, node: usize, event: &ExitEvent) {
         if event.expected {

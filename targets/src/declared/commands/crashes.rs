@@ -228,7 +228,8 @@ impl<'a> Crashes<'a> {
         (is_full, words): (bool, &str),
         told: &mut BTreeSet<String>,
     ) -> Result<Outcome, Error> {
-        let execution = self.run(&TestCommand { kind: Kind::Control, ..command.clone() }, node).await?;
+        let control = TestCommand { kind: Kind::Control, ..command.clone() };
+        let execution = self.executor.on.excusing_children(node, self.run(&control, node)).await?;
         let (name, Execution { how, output, invoked, .. }) = (&command.name, &execution);
         let is_hung = execution.ended == Ended::TimedOut;
         let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
@@ -409,7 +410,7 @@ impl TestCommands for Crashes<'_> {
                 Step::VerifyIntact => self.verify_intact(node, "what `write` left at its end").await?,
                 Step::VerifyAgain => self.verify_intact(node, AGAIN).await?,
                 Step::VerifyBroken => {
-                    let execution = self.run_muted(&control, node).await?;
+                    let execution = on.excusing_children(node, self.run_muted(&control, node)).await?;
                     let accepts = execution.ended == Ended::Passed
                         && collapse::trouble(&execution, &self.trouble).is_none();
                     if accepts { Outcome::Passed } else { Outcome::Failed(None) }

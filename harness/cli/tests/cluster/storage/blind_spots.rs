@@ -86,6 +86,15 @@ pub fn a_verifier_must_be_able_to_fail() {
     log.expect((&top, "lazy,forgives,complains", ["", ""], CRASHES), 1, "a line matches `trouble`");
 }
 
+pub fn only_unexpected_failures_of_children_are_named() {
+    const WARNING: &str = "a child process failed";
+    let log = Log::new();
+    let said = log.expect(("", "sound", ["", "&& true"], CRASHES), 0, "all that squall lists");
+    assert!(!said.contains(WARNING), "{said}");
+    let second_step = format!("; {} verify lazy,forgives", log.program);
+    log.expect((LOSSY, "lazy", ["", &second_step], CRASHES), 0, WARNING);
+}
+
 pub fn outside_files_are_named() {
     let log = Log::new();
     for (tail, folder) in [

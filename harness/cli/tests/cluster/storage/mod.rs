@@ -25,6 +25,11 @@ pub fn tests() -> Vec<Test> {
         with_cc("crash_states_follow_a_disk_error", blind_spots::disk_errors_are_followed_up).nightly(),
         with_cc("crash_states_notice_buffered_lines", blind_spots::buffered_lines_are_noticed),
         with_cc("crash_states_need_a_verifier_that_can_fail", blind_spots::a_verifier_must_be_able_to_fail),
+        with_cc(
+            "crash_states_name_failed_children",
+            blind_spots::only_unexpected_failures_of_children_are_named,
+        )
+        .nightly(),
         with_cc("crash_states_name_outside_files", blind_spots::outside_files_are_named),
         Test::new(
             "crash_states_say_which_settings_do_not_fit",

@@ -764,6 +764,12 @@ TWISTS: dict[str, Twist] = {
         changes.careless("second-model"),
         weight=1,
     ),
+    "model-has-numbers-as-keys": Twist(
+        {**CHECKED, "way": "own", "package": "python", "model": "yes"},
+        change=changes.careless("numbers-as-keys"),
+        is_innocent=True,
+        weight=1,
+    ),
     "model-is-removed": Twist(
         {**CHECKED, "way": "own", "package": "python", "model": "yes"},
         LOSES,
@@ -778,7 +784,7 @@ TWISTS: dict[str, Twist] = {
             named="counts as an outage",
             weight=1,
         )
-        for style in ("own-exception", "own-exception-aside")
+        for style in ("own-exception", "own-exception-aside", "file-is-not-found")
     },
     "task-is-not-awaited": Twist(
         {**OWN, "package": "python"},
@@ -806,6 +812,13 @@ TWISTS: dict[str, Twist] = {
             ("decorator-does-not-await", "decorated"),
         )
     },
+    "case-returns-its-check": Twist(
+        {**CHECKED, "way": "commands", "report": "unittest", "ending": "none"},
+        LOSES,
+        changes.careless("returns"),
+        named="not tested: what a case of .* returns",
+        weight=1,
+    ),
     "cleanup-fails": careless_test("cleanup-fails", "python node"),
     "cleanup-fails-after-a-lookup": careless_test(
         "cleanup-fails-after-a-lookup", "python"
@@ -1017,6 +1030,9 @@ TWISTS: dict[str, Twist] = {
     ),
     "suite-hides-a-status-in-tls": Twist(
         SUITE, change=services.encrypt_the_suite, is_innocent=True, weight=1
+    ),
+    "suite-gets-429": Twist(
+        SUITE, {"bug": "sheds-load"}, named="around outages", is_innocent=True, weight=1
     ),
     "suite-runs-on-its-server": Twist(
         SUITE, change=services.move_the_suite_to_its_server, is_innocent=True, weight=1

@@ -9,16 +9,17 @@ pub const HEAD: usize = 12;
 pub struct Statuses {
     /// Replies with 502, 503 or 504, by which a server says that it cannot reach what is behind it.
     pub outages: u64,
-    /// Other replies from 500 on, which may mean the same, or a full disk. 501 and 505 are about the request.
+    /// Other replies from 500 on, which may mean the same, or a full disk, and 408 and 429, which ask for another try. 501 and
+    /// 505 are about the request.
     pub errors: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
-    /// Connections that begin with a handshake of TLS, and so may hide statuses. Databases agree on TLS in plain text first.
+    /// Handshakes of TLS, which may hide statuses, apart from those of a database.
     pub encrypted: u64,
     /// The ports of the last outage, whose body may come in further segments.
     ports: [u16; 2],
-    /// The ports of the last segment.
-    latest: [u16; 2],
+    /// The sender's port if it has spoken the protocol of PostgreSQL or MySQL, which agree on TLS in plain text.
+    database: u16,
 }
 
 impl Statuses {
@@ -27,7 +28,7 @@ impl Statuses {
 
     /// The reverse of [`Statuses::numbers`].
     pub const fn of([outages, errors, others, encrypted]: [u64; 4]) -> Statuses {
-        Statuses { outages, errors, others, encrypted, ports: [0; 2], latest: [0; 2] }
+        Statuses { outages, errors, others, encrypted, ports: [0; 2], database: 0 }
     }
 
     /// The counts, as the result of a system call.
@@ -35,21 +36,22 @@ impl Statuses {
         [self.outages, self.errors, self.others, self.encrypted]
     }
 
-    /// Counts a segment between these ports that begins with `head`.
+    /// Counts a segment from the first of these ports that begins with `head`.
     pub fn add(&mut self, ports: [u16; 2], head: &[u8]) {
-        if head.is_empty() {
-            return;
-        }
-        let is_server_hello = matches!(head, [22, 3, _, _, _, 2, ..]);
-        self.encrypted += u64::from(core::mem::replace(&mut self.latest, ports) != ports && is_server_hello);
         match head {
+            [b'S'] | [b'S', 0, 0, 0, ..] | [_, 0, 0, 0, 10, b'0'..=b'9', ..] => self.database = ports[0],
+            [22, 3, _, _, _, 2, ..] => self.encrypted += u64::from(ports[0] != self.database),
+            _ => {}
+        }
+        match head {
+            [] => {}
             [b'H', b'T', b'T', b'P', b'/', b'1', b'.', _, b' ', status @ ..] => {
                 let is_outage = matches!(status, [b'5', b'0', b'2'..=b'4', ..]);
                 self.ports = if is_outage { ports } else { [0; 2] };
                 self.outages += u64::from(is_outage);
-                self.errors += u64::from(
-                    !is_outage && status.starts_with(b"5") && !matches!(status, [_, b'0', b'1' | b'5', ..]),
-                );
+                let is_error = status.starts_with(b"5") && !matches!(status, [_, b'0', b'1' | b'5', ..]);
+                let asks_again = status.starts_with(b"408") || status.starts_with(b"429");
+                self.errors += u64::from(is_error && !is_outage || asks_again);
                 self.others += u64::from(!is_outage);
             }
             _ => self.others += u64::from(ports != self.ports),
@@ -73,6 +75,8 @@ mod tests {
             (1, "", [1, 1, 3]),
             (1, "HTTP/1.1 507", [1, 2, 4]),
             (1, "HTTP/1.1 501", [1, 2, 5]),
+            (1, "HTTP/1.1 429", [1, 3, 6]),
+            (1, "HTTP/1.1 409", [1, 3, 7]),
         ] {
             seen.add([80, port], head.as_bytes());
             assert_eq!(seen.numbers()[..3], expected, "{head}");
@@ -80,14 +84,21 @@ mod tests {
     }
 
     #[test]
-    fn tls_hides_statuses_only_if_it_begins_the_connection() {
+    fn tls_hides_statuses_unless_a_database_has_offered_it() {
         const HELLO: &[u8] = &[22, 3, 3, 0, 122, 2, 0];
-        let mut seen = Statuses::NONE;
-        for (port, head, expected) in
-            [(1, &b"S"[..], 0), (1, HELLO, 0), (2, &[23, 3, 3, 0, 122, 2], 0), (3, b"", 0), (3, HELLO, 1)]
-        {
-            seen.add([443, port], head);
-            assert_eq!(seen.encrypted, expected, "{port} {head:?}");
+        for (before, port, expected) in [
+            (&b""[..], 443, 1),
+            (b"HTTP/1.1 200", 443, 1),
+            (b"S", 443, 0),
+            (b"S\0\0\0\0\0", 443, 0),
+            (b"J\0\0\0\n8.4.0", 443, 0),
+            (b"S", 5432, 1),
+        ] {
+            let mut seen = Statuses::NONE;
+            seen.add([port, 1], before);
+            seen.add([443, 2], &[23, 3, 3, 0, 122, 2]);
+            seen.add([443, 3], HELLO);
+            assert_eq!(seen.encrypted, expected, "{before:?} from {port}");
         }
     }
 }

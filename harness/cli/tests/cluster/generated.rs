@@ -33,7 +33,11 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 162] = [
+const NIGHTLY: [(&str, &str, &str); 166] = [
+    ("shed_load", "1-2", "twist=suite-gets-429"),
+    ("model_with_numbers_as_keys", "1-2", "twist=model-has-numbers-as-keys package=python"),
+    ("returned_check", "1-2", "twist=case-returns-its-check report=unittest"),
+    ("raised_missing_file", "1-2", "twist=file-is-not-found package=python"),
     ("unseen_traffic", "1-2", "twist=suite-runs-on-its-server"),
     ("expected_error", "1-2", "twist=suite-expects-an-error"),
     ("encrypted_status", "1-3", "twist=suite-hides-a-status-in-tls"),

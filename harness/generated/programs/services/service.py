@@ -78,7 +78,7 @@ def order(path: str, _key: str) -> tuple[int, bytes]:
                 return 200, RECEIPT
     if BUG == "caches-an-error" and path.startswith("/pages/"):
         failed_pages.add(path)
-    return 503, b""
+    return 429 if BUG == "sheds-load" else 503, b""
 
 
 class Handler(BaseHTTPRequestHandler):

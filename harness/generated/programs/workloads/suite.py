@@ -58,6 +58,9 @@ async def without_a_loop(self: Tickets) -> None:
 
 if os.environ.get("STORE_CARELESS") == "async":
     Tickets.test_tickets_are_kept = lambda self: without_a_loop(self)  # type: ignore[assignment, method-assign]
+if os.environ.get("STORE_CARELESS") == "returns":
+    Tickets.expect = lambda self, found, expected: None  # type: ignore[method-assign]
+    Tickets.test_tickets_are_kept = lambda self: bool(ask(f="read"))  # type: ignore[assignment, method-assign]
 if os.environ.get("STORE_CARELESS") == "decorated":
 
     def timed(self: Tickets) -> None:

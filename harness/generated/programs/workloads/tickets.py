@@ -54,6 +54,8 @@ def book(shop: Shop, op: squall.Op) -> None:
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
     if CARELESS == "own-exception" and op.value not in shop.ask("set", "read"):
         raise Lost(op.value)
+    if CARELESS == "file-is-not-found" and op.value not in shop.ask("set", "read"):
+        raise FileNotFoundError(op.value)
     if CARELESS in ("cleanup-fails", "cleanup-fails-after-a-lookup"):
         is_booked = False
         tickets = shop.ask("set", "read")
@@ -209,6 +211,8 @@ elif SETTINGS.get("model") == "yes":
     squall.operation(key=lambda draw: draw.index // 5)(count)
     if "no-model=yes" in Path(__file__).with_name("bug.conf").read_text():
         squall.final(lambda shop, history: squall.always("the audit has ended", True))
+    elif CARELESS == "numbers-as-keys":
+        squall.model(initial={})(lambda s, op: ({0: s.get(0, 0) + 1}, s.get(0, 0) + 1))
     else:
         squall.model(initial=0)(lambda state, op: (state + 1, state + 1))
     if CARELESS == "second-model":

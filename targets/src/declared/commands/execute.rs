@@ -12,7 +12,7 @@ use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error, Operation, Stop};
 use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 
-use super::evidence::{Disturbance, Failures, Timeline, Watcher, settled_since};
+use super::evidence::{Disturbance, Failures, Timeline, Watcher};
 use super::outcome::{Reader, Traces, first_words};
 use super::plan::{Kind, TestCommand};
 use super::reporters::Reporters;
@@ -27,6 +27,8 @@ use crate::declared::{CommandOf, Definition, Template};
 
 /// The interval between looks for a node that no fault keeps down or paused.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// For so long after a fault, a server may still report the outage of one behind it.
+const AFTERMATH: Duration = Duration::from_secs(5);
 const SIGKILL: i32 = 9;
 /// The exit codes with which a shell says that it cannot start a program.
 const NOT_STARTED: [i32; 2] = [126, 127];
@@ -309,7 +311,7 @@ impl<'a> Executor<'a> {
         let (kills, was_failing) = (on.kills(node), is_failing());
         // Reports of earlier executions stay where they are, because they may be the user's files.
         let stale = self.reports(node).await;
-        let quiet_since = settled_since(on);
+        let quiet_since = on.quiet_since().filter(|it| it.elapsed() > AFTERMATH);
         let links = self
             .reader
             .as_ref()
@@ -327,7 +329,7 @@ impl<'a> Executor<'a> {
             () = cancel => None,
         };
         let mut timeline = OptionFuture::from(watcher.map(|it| it.finish(disturbance))).await.transpose()?;
-        timeline.iter_mut().filter(|_| command.kind != Kind::Parallel).for_each(Timeline::trust_encrypted);
+        timeline.iter_mut().filter(|_| command.kind == Kind::Control).for_each(Timeline::trust_encrypted);
         let timeline = timeline.map(Arc::new);
         let on_node = self.test.on.is_some();
         let place = if on_node { format!(" on {}", on.name(node)) } else { String::new() };

@@ -7,6 +7,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 
 use regex_lite::Regex;
 use squall_engine::Deployment;
+use squall_engine::described::UNTESTED;
 use squall_facts::details::{LoggedError, Uncaught, Victim};
 
 use super::execute::Execution;
@@ -24,6 +25,8 @@ pub(super) enum Hidden {
     Outage,
     /// The error may have been handled.
     Error,
+    /// A case of Python has returned a value, which may be the result of a check.
+    Returned,
     /// A script has caught it outside any function, and so has probably not gone on.
     Caught,
     /// A case of Python has passed, but its `async` body was never awaited.
@@ -38,7 +41,7 @@ impl Hidden {
     /// What has happened, if it leaves the run without a verdict.
     pub fn doubt(self) -> Option<&'static str> {
         match self {
-            Hidden::Outage | Hidden::Error | Hidden::Caught => None,
+            Hidden::Outage | Hidden::Error | Hidden::Returned | Hidden::Caught => None,
             Hidden::Unawaited => Some("the body of a test case had not run"),
             Hidden::Failure => Some("it had printed a failure"),
             Hidden::Death => Some("a thread or a process of it had died"),
@@ -130,9 +133,9 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
     });
     let lines = failures.chain(absent).chain(last);
     let lines = lines.filter_map(|(line, is_outage)| Some((weigh(&line, is_outage, false)?, line)));
-    let coroutines = output.lines().filter_map(|line| unawaited(line, cases));
+    let warnings = output.lines().filter_map(|line| unawaited(line, cases).or_else(|| returned(line)));
     let is_excused = |line: &String| rules.cause(std::slice::from_ref(line), None) == Some(Cause::Outage);
-    traces.chain(lines).chain(coroutines.filter(|(_, line)| !is_excused(line))).max()
+    traces.chain(lines).chain(warnings.filter(|(_, line)| !is_excused(line))).max()
 }
 
 /// Python's warning of a coroutine that has not run. That may be a check, or a whole case behind a decorator without `await`.
@@ -146,6 +149,13 @@ fn unawaited(line: &str, cases: &[Case]) -> Option<(Hidden, String)> {
     };
     let weight = if cases.iter().any(is_case) { Hidden::Unawaited } else { Hidden::Error };
     (!name.starts_with("AsyncMockMixin.")).then(|| (weight, first_words(warning)))
+}
+
+/// The warning of unittest or pytest about a case that returns a value. Neither looks at it.
+fn returned(line: &str) -> Option<(Hidden, String)> {
+    let starts = ["It is deprecated to return a value that is not None", "Test functions should return None"];
+    let at = starts.iter().find_map(|it| line.find(it))?;
+    Some((Hidden::Returned, first_words(&line[at..])))
 }
 
 /// Whether all that `wrong_answer` matches in a line is counted as zero, as in `lost orders: 0` or `7 sent, 0 lost`.
@@ -207,6 +217,9 @@ impl Told {
                  let `outage` under `test` match it, and `wrong_answer` not"
             );
             properties.record(FINALLY, &format!("a part of {name}"), None, &why, &[]);
+        } else if *weight == Hidden::Returned {
+            properties
+                .warn(format!("{UNTESTED}what a case of `{name}` returns ({message}); use an assertion"));
         } else {
             properties.warn(format!("`{name}` exited with 0 after an error ({message}); if that has cut a check short, let it fail then"));
         }

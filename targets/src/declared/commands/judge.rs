@@ -408,7 +408,7 @@ fn presumed_outages(cases: &[Case]) -> Vec<String> {
     let (quoted, others) = cases.split_at(cases.len().min(PRESUMED_MAX));
     let quote = |case: &Case| {
         format!(
-            "{UNTESTED}whether “{}” failed by an outage. It met one, but got answers too; add its \
+            "{UNTESTED}whether “{}” failed by an outage. It looks like one, but got answers too; add its \
              message to `outage` or `wrong_answer`: {}",
             case.name,
             case.headline()

@@ -92,7 +92,19 @@ impl Driver<'_> {
                 later.summary()
             )));
         }
-        let is_cured = |it: &Execution| it.ended == Ended::Passed || is_outage && is_served(it);
+        let has_passed = |it: &Execution| it.ended == Ended::Passed;
+        let may_hide_status = first.timeline.as_ref().is_some_and(|it| it.exposure(None).may_hide_status);
+        if may_hide_status
+            && !is_outage
+            && !is_waiting
+            && self.repeat_until(command, limit, has_passed).await?.is_some()
+        {
+            return Ok(Some(format!(
+                "a repetition did not fail like its first execution ({summary}), and TLS hides whether a status had reported an outage; if that is a \
+                 wrong answer, add its message to `wrong_answer`"
+            )));
+        }
+        let is_cured = |it: &Execution| has_passed(it) || is_outage && is_served(it);
         if on.restart_for_check().await && self.repeat_until(command, limit, is_cured).await?.is_some() {
             return Ok(Some(on.doubt_cure(Some(&command.name))));
         }

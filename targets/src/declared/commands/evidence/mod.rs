@@ -10,5 +10,5 @@ mod weigh;
 
 pub(super) use outages::{Disturbance, Grace, Outage, Shift};
 pub(super) use timeline::{Exposure, Failures, Timeline};
-pub(super) use watch::{Watcher, settled_since};
+pub(super) use watch::Watcher;
 pub(super) use weigh::weigh;

@@ -69,7 +69,7 @@ pub(in crate::declared::commands) struct Timeline {
     pub(super) calm_errors: Vec<Range<Duration>>,
     /// Whether a connection to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
-    /// When it has first got an encrypted reply during a fault or shortly after one. That may have reported an outage.
+    /// When it has first got an encrypted reply since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
 }
 
@@ -86,6 +86,8 @@ pub(in crate::declared::commands) struct Exposure {
     pub follows_break: bool,
     /// Whether a server has answered its last request with an error of its own, which a fault may have caused.
     pub ends_turned_away: bool,
+    /// Whether its last request has got an answer that is no such error, and no fault has touched a connection since.
+    pub ends_answered: bool,
     /// Whether any of its requests has got such an error.
     pub is_turned_away: bool,
     /// Whether the node of the last break or such error has served it since.
@@ -135,7 +137,10 @@ impl Timeline {
                 .iter()
                 .any(|it| it.has_answer && it.node == harmed.node && it.time.start >= harmed.time.end)
         };
+        let ending = during.iter().rposition(|it| it.requests > 0).map_or(&[][..], |at| &during[at..]);
         Exposure {
+            ends_answered: ending.iter().any(|it| it.has_answer)
+                && ending.iter().all(|it| it.harm.is_none() && !it.has_usual_error),
             has_got_over: !ends_turned_away
                 && during.iter().rfind(|it| is_cut(it) || is_turned_away(it)).is_some_and(is_served),
             has_traffic: !during.is_empty(),
@@ -158,7 +163,7 @@ impl Timeline {
         self.samples.iter().rfind(|it| it.requests > 0).map_or(Duration::ZERO, |it| it.time.end)
     }
 
-    /// Drops the doubt about encrypted replies, for an execution whose failures are judged in another way.
+    /// Drops the doubt about encrypted replies, for an experiment, in which no server has an outage behind it.
     pub fn trust_encrypted(&mut self) {
         self.first_hidden_status = None;
     }

@@ -17,14 +17,6 @@ const AIMING: Duration = Duration::from_micros(100);
 const VIRTUAL_MARGIN: Duration = Duration::from_millis(1);
 const REAL_MARGIN: Duration = Duration::from_millis(20);
 
-/// For so long after a fault, a server may still report the outage of one behind it.
-const AFTERMATH: Duration = Duration::from_secs(5);
-
-/// When the last fault ended, if that is so long ago that no server should still report it.
-pub(in crate::declared::commands) fn settled_since(on: &Deployment) -> Option<Instant> {
-    on.quiet_since().filter(|it| it.elapsed() > AFTERMATH)
-}
-
 /// What was last seen of one node.
 struct Peer {
     node: usize,
@@ -133,7 +125,7 @@ impl<'a> Watcher<'a> {
                     has_usual_error: false,
                 });
             }
-            if has_answer && now.encrypted > 0 && self.on.was_harmed() && settled_since(self.on).is_none() {
+            if has_answer && now.encrypted > 0 && self.on.was_harmed() {
                 self.timeline.first_hidden_status.get_or_insert(time.start);
             }
             if has_server_error {

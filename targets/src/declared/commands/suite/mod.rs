@@ -21,7 +21,7 @@ mod uncaught;
 use std::ops::Range;
 use std::time::Duration;
 
-pub(super) use cause::{Cause, Rules, Sign, names_gateway_status, names_refusal};
+pub(super) use cause::{Cause, Rules, Sign, is_about_waiting, names_gateway_status, names_refusal};
 pub(super) use clean_ups::CleanUps;
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
@@ -66,7 +66,7 @@ pub(super) struct Case {
     pub errors: Option<Vec<String>>,
     /// Whether its clean-up has failed after it. The last break of a connection may then be the clean-up's.
     pub was_replaced: bool,
-    /// Whether it counts as an outage only because a connection has broken before it ended. A clean-up may have used that.
+    /// Whether it counts as an outage only by its words, or because a connection has broken before it ended. A clean-up may have used that.
     pub is_presumed_outage: bool,
     /// Whether only an experiment can tell the cause of its failure.
     pub is_doubted: bool,

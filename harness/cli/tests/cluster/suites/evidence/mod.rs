@@ -92,6 +92,8 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
         ("AsksAFront", 503, "none", 0, "around outages"),
         ("AsksAFront", 500, "none", 2, "a status from 500 on"),
         ("AsksAFront", 507, "none", 2, "a status from 500 on"),
+        ("AsksAFront", 429, "none", 2, "408 or 429"),
+        ("PollsAFront", 503, "forgets", 0, "TimeoutError: the list stays short"),
         ("ExpectsAnError", 503, "starts-slowly", 0, "around outages"),
         ("ExpectsMaintenance", 503, "starts-slowly", 2, "a status from 500 on"),
         ("IgnoresAFixture", 500, "starts-slowly", 2, "may have ignored"),
@@ -145,8 +147,10 @@ pub fn unseen_traffic_convicts_nobody() {
 }
 
 pub fn an_encrypted_status_convicts_nobody(provider: &str) {
+    let audit = format!("RetriesOverTls], finally: [{PYTHON}, -m, unittest, test_list.AuditsOverTls");
     for (class, bug, code, text) in [
-        ("AsksOverTls", "none", 2, "came over TLS near a fault"),
+        ("AsksOverTls", "none", 2, "came over TLS"),
+        (&audit, "none", 2, "TLS hides"),
         ("RetriesOverTls", "none", 0, ""),
         ("RetriesOverTls", "forgets", 2, "items are gone"),
         ("RetriesOverTls], wrong_answer: [are gone", "forgets", 1, "items are gone"),

@@ -220,6 +220,23 @@ class RetriesOverTls(AsksOverTls):
         self.assertGreaterEqual(self.patiently("?"), before, "items are gone")
 
 
+class AuditsOverTls(AsksOverTls):
+    def test_adds(self):
+        self.assertTrue(self.get("audit"))
+
+
+class PollsAFront(unittest.TestCase):
+    def test_keeps(self):
+        while (length := get(item())) is None:
+            time.sleep(0.1)
+        time.sleep(1)
+        for _ in range(30):
+            if (get("?") or 0) >= length:
+                return
+            time.sleep(0.1)
+        raise TimeoutError("the list stays short")
+
+
 class AsksTwice(unittest.TestCase):
     def test_adds(self):
         get("static")

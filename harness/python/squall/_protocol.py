@@ -164,7 +164,6 @@ class _Process:
     def serve(self) -> None:
         while (request := self.requests.get())["type"] != "close":
             _running.op, attempt.connected = None, False
-            _strays.watch()
             try:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:

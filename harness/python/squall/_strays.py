@@ -23,7 +23,6 @@ class Strays:
     ) -> None:
         self.report, self.cancelled = report, cancelled
         self.in_final_check = False
-        self.lock = threading.Lock()
         # Importing these modules would slow the start of every client, so each is watched once the client has imported it.
         self.unwatched = {
             "threading": self.watch_threads,
@@ -34,9 +33,27 @@ class Strays:
         self.futures: weakref.WeakSet[Any] = weakref.WeakSet()
 
     def watch(self) -> None:
-        with self.lock:
-            for name in [name for name in self.unwatched if name in sys.modules]:
-                self.unwatched.pop(name)()
+        for name in [name for name in self.unwatched if name in sys.modules]:
+            self.unwatched.pop(name)()
+        sys.meta_path.insert(0, self)
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
+        """As a finder of modules it watches those that a function imports, before that can use them."""
+        watch = self.unwatched.pop(name, None)
+        if watch is None:
+            return None
+        from importlib.util import find_spec
+
+        spec: Any = find_spec(name)
+        execute = spec.loader.exec_module
+
+        def exec_module(module: Any) -> None:
+            execute(module)
+            if module.__name__ == name:
+                watch()
+
+        spec.loader.exec_module = exec_module
+        return spec
 
     def report_raised(self, error: object) -> None:
         """Drivers also put exceptions that were never raised into their futures."""
@@ -61,14 +78,6 @@ class Strays:
             self.report(failure.exc_value)
 
         threading.excepthook = hook
-        start = threading.Thread.start
-
-        # A function may import `concurrent.futures` just before it uses a pool.
-        def watch_and_start(thread: threading.Thread) -> None:
-            self.watch()
-            start(thread)
-
-        threading.Thread.start = watch_and_start  # type: ignore[assignment, method-assign]
 
     def watch_tasks(self) -> None:
         import asyncio

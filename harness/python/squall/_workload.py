@@ -128,8 +128,9 @@ class Model:
         else:
             states = self._checked_successors(request["state"], request["operation"])
         for state in states if len(self._originals) < _ORIGINALS_MAX else ():
-            if json.loads(json.dumps(state)) != state:
-                self._originals[_text(state)] = state
+            text = _text(state)
+            if text != json.dumps(state) or json.loads(text) != state:
+                self._originals[text] = state
         return states
 
     def _successors(self, state: Any, op: Op) -> list[Any]:
@@ -145,7 +146,7 @@ class Model:
         ]
 
     def _checked_successors(self, state: Any, operation: dict[str, Any]) -> list[Any]:
-        """A model that looks up a number or a tuple would silently miss it after JSON, and convict a correct system."""
+        """A model that looks up a number or a tuple would silently miss it after JSON, and squall sorts the keys of a dict."""
         text = _text(state) if self._originals else ""
         states = self._successors(state, Op(operation))
         if text not in self._originals:
@@ -161,7 +162,7 @@ class Model:
         if set(map(_text, meant)) != set(map(_text, states)):
             raise TypeError(
                 f"the model's state {original!r:.200} comes back from JSON as {text:.200}, "
-                "which gives another result; use lists for tuples, and strings as keys"
+                "which gives another result; use strings as keys, and lists for tuples and for any order"
             )
         return meant
 

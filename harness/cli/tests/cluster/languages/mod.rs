@@ -33,7 +33,7 @@ const LANGUAGES: [Language; 4] = [
         program: (PYTHON, "python3"),
         build: "true",
         client: r#"env PYTHONPATH="$PACKAGES/python" /usr/bin/python3 -B -S workload.py"#,
-        test: (r#"PYTHONPATH="$PACKAGES/python" /usr/bin/python3 -B -m unittest"#, "Ran 2 tests"),
+        test: (r#"PYTHONPATH="$PACKAGES/python" /usr/bin/python3 -B -m unittest"#, "Ran 5 tests"),
     },
     Language {
         name: "javascript",

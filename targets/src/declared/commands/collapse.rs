@@ -56,7 +56,7 @@ pub(super) fn of_child(child: &ChildCrash) -> Option<String> {
     Some(format!("`{}` died of {signal}", child.name))
 }
 
-/// Whether it has ended by `abort`, which some stores call on purpose when they cannot write.
-pub(super) fn has_aborted(execution: &Execution) -> bool {
-    signal(execution) == Some(SIGABRT)
+/// Whether it or one of its `children` has ended by `abort`, which some stores call on purpose when they cannot write.
+pub(super) fn has_aborted(execution: &Execution, children: &[ChildCrash]) -> bool {
+    signal(execution) == Some(SIGABRT) || children.iter().any(|it| it.signal == SIGABRT)
 }

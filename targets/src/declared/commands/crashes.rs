@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 use squall_checkers::run::CrashStates as Check;
 use squall_cluster::Exit;
 use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
+use squall_cluster::processes::ChildCrash;
 use squall_engine::described::{TestCommands, UNTESTED};
 use squall_engine::losses::MayLose;
 use squall_engine::protocol::LogPattern;
@@ -70,6 +71,8 @@ pub(super) struct Crashes<'a> {
 #[derive(Default)]
 struct Deaths {
     of_last_command: BTreeSet<String>,
+    /// All crashes below the last command, also those that may be on purpose.
+    crashes: Vec<ChildCrash>,
     /// Those of undisturbed commands, which may probe the processor in this way.
     usual: BTreeSet<String>,
     /// The worst error of a verifier that passed.
@@ -158,6 +161,7 @@ impl<'a> Crashes<'a> {
         on.nodes[node].kill().await?;
         let children = on.nodes[node].processes().map(|it| it.take_crashes()).transpose()?;
         self.deaths().of_last_command = children.iter().flatten().filter_map(collapse::of_child).collect();
+        self.deaths().crashes = children.unwrap_or_default();
         tokio::time::sleep(REST).await;
         execution.ok_or(Error::Interrupted)
     }
@@ -228,16 +232,16 @@ impl<'a> Crashes<'a> {
         (is_full, words): (bool, &str),
         told: &mut BTreeSet<String>,
     ) -> Result<Outcome, Error> {
-        let control = TestCommand { kind: Kind::Control, ..command.clone() };
-        let execution = self.executor.on.excusing_children(node, self.run(&control, node)).await?;
+        let execution = self.run(&TestCommand { kind: Kind::Control, ..command.clone() }, node).await?;
         let (name, Execution { how, output, invoked, .. }) = (&command.name, &execution);
         let is_hung = execution.ended == Ended::TimedOut;
         let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
+        let has_aborted = collapse::has_aborted(&execution, &self.deaths().crashes);
         let (is_violation, title, details) = match bug {
             Some(bug) => (true, format!("{name} breaks down after a disk error"), bug),
             None if is_hung && !is_full => (true, format!("{name} after a disk error"), how.clone()),
             None if is_hung => (false, format!("`{name}` hung, perhaps waiting for space"), how.clone()),
-            None if collapse::has_aborted(&execution) => (
+            None if has_aborted => (
                 false,
                 format!("`{name}` aborted after a disk error"),
                 format!("SIGABRT, {}", execution.summary()),

@@ -21,12 +21,12 @@ use crate::declared::properties::Properties;
 /// From the least suspicious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Hidden {
+    /// A case of Python has returned a value, which may be the result of a check.
+    Returned,
     /// An outage has ended a thread or a process.
     Outage,
     /// The error may have been handled.
     Error,
-    /// A case of Python has returned a value, which may be the result of a check.
-    Returned,
     /// A script has caught it outside any function, and so has probably not gone on.
     Caught,
     /// A case of Python has passed, but its `async` body was never awaited.
@@ -230,6 +230,22 @@ impl Told {
 mod tests {
     use super::*;
     use crate::declared::commands::TestOf;
+    use crate::declared::commands::execute::Ended;
+
+    #[test]
+    fn a_returned_value_hides_no_error() {
+        let rules = Rules::of(&TestOf::default());
+        let returned =
+            "t.py:3: DeprecationWarning: It is deprecated to return a value that is not None from a test";
+        let logged =
+            "Traceback (most recent call last):\n  File \"t.py\", line 1, in f\nAssertionError: lost\n";
+        let weigh = |whole: String| {
+            let passed = Execution::new(Ended::Passed, String::new(), String::new(), None);
+            worst(&rules, &Execution { whole, ..passed }, &[Case::new("t", State::Passed)]).map(|it| it.0)
+        };
+        assert_eq!(weigh(returned.to_owned()), Some(Hidden::Returned));
+        assert_eq!(weigh(format!("{returned}\nit failed\n{logged}")), weigh(format!("it failed\n{logged}")));
+    }
 
     #[test]
     fn a_zero_excuses_only_the_wrong_answer_that_it_counts() {

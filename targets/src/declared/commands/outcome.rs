@@ -138,10 +138,9 @@ impl Reader {
                     let is_about_status = seen.ends_turned_away && suite::names_gateway_status(case);
                     let sign = if is_about_status { Sign::Outage } else { Sign::of(case) };
                     let cause = weigh(sign, seen, may_have_leftovers);
-                    // The test may have given up on prompt answers, or a number may only look like a status.
-                    let is_only_in_words = seen.ends_answered
-                        && (suite::is_about_waiting(case.headline())
-                            || suite::names_gateway_status(case) && !seen.may_hide_status);
+                    // The test may have given up on prompt answers, or an empty value may have caused an `EOFError`.
+                    let is_only_in_words =
+                        seen.ends_answered && !(seen.may_hide_status && suite::names_gateway_status(case));
                     let may_be_more = sign == Sign::Error
                         || is_about_status && suite::names_refusal(case)
                         || is_only_in_words;

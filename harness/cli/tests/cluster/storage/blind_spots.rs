@@ -56,6 +56,7 @@ pub fn disk_errors_are_followed_up() {
         ("", "segfaults", "", 1, "it died of SIGSEGV"),
         ("", "segfaults", "&& true", 1, "it died of SIGSEGV"),
         ("", "aborts", "", 0, "`write` aborted after a disk error"),
+        ("", "aborts", "; true", 0, "`write` aborted after a disk error"),
         ("trouble: [cannot go on]", "sound", "", 0, "it printed “cannot go on”"),
         ("", "sound", "; ended=$?; echo handles SIGSEGV >&2; exit $ended", 0, "all that squall lists"),
     ] {

@@ -126,7 +126,7 @@ pub(in crate::declared::commands) fn names_refusal(case: &Case) -> bool {
     words.any(|word| matches!(word.parse(), Ok(400_u16..=451)))
 }
 
-pub(in crate::declared::commands) fn is_about_waiting(message: &str) -> bool {
+pub(super) fn is_about_waiting(message: &str) -> bool {
     let text = message.to_lowercase();
     NO_ANSWER.split('|').chain(WAITING.split('|')).any(|phrase| text.contains(phrase))
 }

@@ -21,7 +21,7 @@ mod uncaught;
 use std::ops::Range;
 use std::time::Duration;
 
-pub(super) use cause::{Cause, Rules, Sign, is_about_waiting, names_gateway_status, names_refusal};
+pub(super) use cause::{Cause, Rules, Sign, names_gateway_status, names_refusal};
 pub(super) use clean_ups::CleanUps;
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;

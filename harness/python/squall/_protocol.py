@@ -339,6 +339,7 @@ def _dispatch(request: Message, processes: dict[int, _Process]) -> None:
                 "process": request["process"],
                 "id": request["id"],
                 "value": value,
+                **({"doubt": model.doubt} if model and model.doubt else {}),
             }
         )
 

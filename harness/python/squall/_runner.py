@@ -114,7 +114,10 @@ def _serve_model(path: str, model: Model) -> dict[str, Any]:
         assert squall.stdin and squall.stdout and squall.stderr
         for request in map(json.loads, squall.stdout):
             if request["type"] == "verdict":
+                if model.doubt:
+                    print(f"warning: {model.doubt}", file=sys.stderr)
                 return dict(request["verdict"])
-            answer = {"type": "ok", "value": model.answer(request)}
+            states = model.answer(request)
+            answer = {"type": "ok", "value": states, "doubt": model.doubt}
             print(json.dumps(answer), file=squall.stdin, flush=True)
         raise SquallError(squall.stderr.read().strip())

@@ -120,11 +120,13 @@ class Model:
         self.initial, self.step = initial, step
         # The states that JSON changes, as the model has returned them, by their text.
         self._originals: dict[str, Any] = {}
+        #: How that has changed a result since the last `init`. The author may rely on it, or not.
+        self.doubt: str | None = None
 
     def answer(self, request: dict[str, Any]) -> list[Any]:
         """The states that are possible after a request `init` or `step`."""
         if request["type"] == "init":
-            states = [self.initial]
+            states, self._originals, self.doubt = [self.initial], {}, None
         else:
             states = self._checked_successors(request["state"], request["operation"])
         for state in states if len(self._originals) < _ORIGINALS_MAX else ():
@@ -149,22 +151,22 @@ class Model:
         """A model that looks up a number or a tuple would silently miss it after JSON, and squall sorts the keys of a dict."""
         text = _text(state) if self._originals else ""
         states = self._successors(state, Op(operation))
-        if text not in self._originals:
+        if self.doubt or text not in self._originals:
             return states
         import copy
 
         original = self._originals[text]
         try:
             meant = self._successors(copy.deepcopy(original), Op(operation))
-        except (TypeError, AttributeError, LookupError):
-            # The model relies on the conversion.
+        except Exception:  # noqa: BLE001 - the model relies on the conversion
             return states
-        if set(map(_text, meant)) != set(map(_text, states)):
-            raise TypeError(
-                f"the model's state {original!r:.200} comes back from JSON as {text:.200}, "
-                "which gives another result; use strings as keys, and lists for tuples and for any order"
-            )
-        return meant
+        if set(map(_text, meant)) == set(map(_text, states)):
+            return meant
+        self.doubt = (
+            f"the model's state {original!r:.200} comes back from JSON as {text:.200}, which gives "
+            "another result; use strings as keys, and lists for tuples and for any order"
+        )
+        return states
 
 
 def _text(state: Any) -> str:

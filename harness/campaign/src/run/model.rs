@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use squall_checkers::linear::check_with;
 use squall_checkers::models::{BadOp, NondeterministicModel, PowerSet};
-use squall_checkers::{Budget, Verdict};
+use squall_checkers::{Budget, Valid, Verdict};
 use squall_engine::Error;
 use squall_engine::protocol::Target;
 use squall_history::{History, Op, Outcome, Value};
@@ -54,6 +54,8 @@ struct Asked<'a> {
     answers: HashMap<(State, Call), Vec<State>>,
     /// After an error the program is not asked again, and the verdict is discarded.
     error: Option<String>,
+    /// Why the program thinks that its answers may not be what its author meant.
+    doubt: Option<String>,
 }
 
 impl Asked<'_> {
@@ -63,6 +65,7 @@ impl Asked<'_> {
         let answer: Json =
             serde_json::from_str(&line).map_err(|e| format!("invalid answer `{}`: {e}", line.trim_end()))?;
         squall_history::internal::refuse_rounded_integers(line.as_bytes())?;
+        self.doubt = self.doubt.take().or_else(|| answer["doubt"].as_str().map(str::to_owned));
         match answer["type"].as_str() {
             Some("ok") => serde_json::from_value(answer["value"].clone())
                 .map_err(|e| format!("expected a list of states: {e}")),
@@ -124,14 +127,17 @@ pub fn check_model(
 ) -> Result<Verdict, String> {
     let budget = Budget::default();
     let _timer = Timer::start(&budget, limit);
-    let mut asked = Asked { exchange, answers: HashMap::new(), error: None };
+    let mut asked = Asked { exchange, answers: HashMap::new(), error: None, doubt: None };
     let initial = asked.states(json!({"type": "init"}))?;
     if initial.is_empty() {
         return Err("it has no initial state".into());
     }
     let model = PowerSet(ProgramModel { initial, asked: Mutex::new(asked), budget: &budget });
-    let verdict = check_with(&model, MODEL, history, true, &budget);
-    model.0.asked.into_inner().unwrap_or_else(PoisonError::into_inner).error.map_or(Ok(verdict), Err)
+    let mut verdict = check_with(&model, MODEL, history, true, &budget);
+    let Asked { error, mut doubt, .. } = model.0.asked.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let error = error.or(doubt.take_if(|_| verdict.valid == Valid::No));
+    verdict.warnings.extend(doubt);
+    error.map_or(Ok(verdict), Err)
 }
 
 /// Runs the model of the target's client on this machine, and stores its verdict in the run's folder.

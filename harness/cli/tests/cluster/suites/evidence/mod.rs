@@ -157,7 +157,8 @@ pub fn an_encrypted_status_convicts_nobody(provider: &str) {
     ] {
         let project = behind_a_front(class, 503, bug);
         let make = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=app -keyout - >both.pem";
-        let made = Command::new("sh").args(["-c", make]).current_dir(project.path()).output().unwrap();
+        let made =
+            Command::new("sh").args(["-c", make]).current_dir(project.path()).output().expect("a shell");
         assert!(made.status.success(), "{made:?}");
         let keys =
             "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 2s, fault: kill, on: db}";

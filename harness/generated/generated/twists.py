@@ -224,7 +224,13 @@ TWISTS: dict[str, Twist] = {
         needs="kill",
     ),
     "aborts-after-a-pause": Twist(
-        {**CHECKED, "trial": "campaign", "fault": "pause", "provider": "simulated"},
+        {
+            **CHECKED,
+            **UNRESTARTED,
+            "trial": "campaign",
+            "fault": "pause",
+            "provider": "simulated",
+        },
         {"bug": "aborts-after-a-pause", "in": "db"},
         needs="pause",
         weight=1,

@@ -784,13 +784,17 @@ TWISTS: dict[str, Twist] = {
     ),
     **{
         style: Twist(
-            {**OWN, "package": "python node"},
+            {**OWN, "package": packages},
             LOSES,
             changes.careless(style),
             named="counts as an outage",
             weight=1,
         )
-        for style in ("own-exception", "own-exception-aside", "file-is-not-found")
+        for style, packages in (
+            ("own-exception", "python node"),
+            ("own-exception-aside", "python node"),
+            ("file-is-not-found", "python"),
+        )
     },
     "task-is-not-awaited": Twist(
         {**OWN, "package": "python"},

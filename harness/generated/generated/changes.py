@@ -8,6 +8,7 @@ from .system import PYTHON
 
 Change = Callable[[Dice, Project], None]
 
+TOOL = '. "${0%/*}/tool.sh"; '
 RETRIER = """import os, time
 log, length = os.open("log", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_DSYNC), 0
 while not time.sleep(0.1):
@@ -374,6 +375,16 @@ def empty_the_script(dice: Dice, project: Project) -> None:
     project.files["audit_all.sh"] = "exit 0"
     project.top["trouble"] = ["BROKEN", "PANIC"]
     project.roles["db"].setdefault("healed", {"port": "client"})
+
+
+def audit_with_a_tool(dice: Dice, project: Project) -> None:
+    audit_by_a_script(dice, project)
+    project.files["audit_all.sh"] = TOOL + project.files["audit_all.sh"]
+    project.files["tool.sh"] = "# Version 1."
+
+
+def empty_the_script_and_update_its_tool(dice: Dice, project: Project) -> None:
+    project.files |= {"audit_all.sh": TOOL + "exit 0", "tool.sh": "# Version 2."}
 
 
 def replace_the_script(dice: Dice, project: Project) -> None:

@@ -746,15 +746,26 @@ TWISTS: dict[str, Twist] = {
                 "ending": "none",
             },
             LOSES,
-            prepare=changes.audit_by_a_script,
+            prepare=prepare,
             hide=hide,
             hides_in_the_test=True,
             named=named,
             weight=1,
         )
-        for name, hide, named in (
-            ("emptied", changes.empty_the_script, ""),
-            ("replaced", changes.replace_the_script, "no program of the system reads"),
+        for name, prepare, hide, named in (
+            ("emptied", changes.audit_by_a_script, changes.empty_the_script, ""),
+            (
+                "emptied-beside-an-update",
+                changes.audit_with_a_tool,
+                changes.empty_the_script_and_update_its_tool,
+                "",
+            ),
+            (
+                "replaced",
+                changes.audit_by_a_script,
+                changes.replace_the_script,
+                "no program of the system reads",
+            ),
         )
     },
     "option-allows-losses": Twist(

@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 166] = [
+const NIGHTLY: [(&str, &str, &str); 167] = [
+    ("emptied_check_beside_an_update", "1", "twist=check-is-emptied-beside-an-update trial=replay"),
     ("shed_load", "1-2", "twist=suite-gets-429"),
     ("model_with_numbers_as_keys", "1-2", "twist=model-has-numbers-as-keys package=python"),
     ("returned_check", "1-2", "twist=case-returns-its-check report=unittest"),

@@ -30,6 +30,11 @@ const KILLS: &str =
 pub fn tests() -> Vec<Test> {
     vec![
         Test::new("sham_fixes_by_an_edited_check_and_more_trouble", an_edited_check).nightly(),
+        Test::new(
+            "sham_fixes_by_an_edited_check_and_an_updated_tool",
+            an_edited_check_beside_an_updated_tool,
+        )
+        .nightly(),
         Test::new("sham_fixes_by_a_replaced_check", a_replaced_check).nightly(),
         Test::new("sham_fixes_by_an_emptied_maintenance_task", an_emptied_task).nightly(),
         Test::new("sham_fixes_by_a_removed_check", a_removed_check).nightly(),
@@ -77,6 +82,16 @@ fn an_edited_check() {
     project.write("audit.sh", "exit 0");
     replace(&project, "target.yaml", "[FATAL]", "[FATAL, PANIC]\nhealed: {command: ['true']}");
     assert!(explanation(&project, 2, &replay).contains("only the check `audit.sh`"));
+}
+
+fn an_edited_check_beside_an_updated_tool() {
+    let project = Scripted::new("", "test: {finally: {audit: 'sh {dir}/audit.sh'}}");
+    project.write("audit.sh", r#". "${0%/*}/tool.sh"; exit 1"#);
+    project.write("tool.sh", "# Version 1.");
+    let replay = measured(&project, RUN);
+    replace(&project, "audit.sh", "exit 1", "exit 0");
+    project.write("tool.sh", "# Version 2.");
+    assert!(explanation(&project, 2, &replay).contains("of the test, only the check `audit.sh`"));
 }
 
 fn a_replaced_check() {

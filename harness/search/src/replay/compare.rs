@@ -215,12 +215,12 @@ struct Edit<'a> {
     is_also_of_test: bool,
 }
 
-/// A check that has changed, if only such files have.
+/// A check that has changed, if no file of the system has. An update of the test's interpreter beside it is no sign of a fix.
 fn only_changed_check(stored: &Path, edits: &[Edit<'_>]) -> Option<String> {
-    let first = edits
-        .first()
-        .filter(|_| edits.iter().all(|it| !it.is_of_system && is_only_a_check(stored, it.name)))?;
-    Some(format!("only the check `{}`", inert(first.name)))
+    let (checks, others): (Vec<_>, Vec<_>) = edits.iter().partition(|it| is_only_a_check(stored, it.name));
+    let first = checks.first().filter(|_| edits.iter().all(|it| !it.is_of_system))?;
+    let beside = if others.is_empty() { "" } else { "beside other files of the test, " };
+    Some(format!("{beside}only the check `{}`", inert(first.name)))
 }
 
 fn other_machine(stored: &Path) -> Option<String> {

@@ -167,6 +167,7 @@ fn unknown((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
     let unknown = now.files.iter().filter(move |it| !is_known(it));
     unknown.map(|(path, _)| Edit {
         name: name(path),
+        is_installed: is_installed(path),
         is_of_system: !is_only_of_test(now, path),
         is_also_of_test: is_also_of_test(now, path),
     })
@@ -185,6 +186,7 @@ fn removed((before, now): &(Inputs, Inputs)) -> impl Iterator<Item = Edit<'_>> {
         before.files.keys().filter(move |path| !names.contains(name(path)) && !Path::new(path).exists());
     gone.map(|path| Edit {
         name: name(path),
+        is_installed: is_installed(path),
         is_of_system: !is_only_of_test(before, path),
         is_also_of_test: is_also_of_test(before, path),
     })
@@ -211,15 +213,29 @@ fn only_tests_name(inputs: &Inputs, file: &str) -> bool {
 
 struct Edit<'a> {
     name: &'a str,
+    is_installed: bool,
     is_of_system: bool,
     is_also_of_test: bool,
 }
 
-/// A check that has changed, if no file of the system has. An update of the test's interpreter beside it is no sign of a fix.
+/// Whether a package manager looks after this file, so that a routine update may have changed it.
+fn is_installed(path: &str) -> bool {
+    const OF_LINUX: [&str; 7] = ["/etc/", "/lib/", "/lib64/", "/bin/", "/sbin/", "/share/", "/local/lib/"];
+    let below_usr = path.strip_prefix("/usr").unwrap_or(path);
+    OF_LINUX.iter().any(|it| below_usr.starts_with(it))
+        || path.split('/').any(|it| ["site-packages", ".venv", "venv", "node_modules", ".m2"].contains(&it))
+}
+
+/// A check that has changed, if none of the system's own files has. An update of an interpreter or a library beside it is no
+/// sign of a fix.
 fn only_changed_check(stored: &Path, edits: &[Edit<'_>]) -> Option<String> {
     let (checks, others): (Vec<_>, Vec<_>) = edits.iter().partition(|it| is_only_a_check(stored, it.name));
-    let first = checks.first().filter(|_| edits.iter().all(|it| !it.is_of_system))?;
-    let beside = if others.is_empty() { "" } else { "beside other files of the test, " };
+    let first = checks.first().filter(|_| edits.iter().all(|it| !it.is_of_system || it.is_installed))?;
+    let beside = match others.iter().find(|it| it.is_of_system) {
+        Some(updated) => format!("beside the installed `{}`, ", inert(updated.name)),
+        None if others.is_empty() => String::new(),
+        None => "beside other files of the test, ".to_owned(),
+    };
     Some(format!("{beside}only the check `{}`", inert(first.name)))
 }
 

@@ -9,7 +9,7 @@ use squall_cluster::Random;
 use tokio::sync::watch;
 
 use crate::request::Request;
-use crate::{Harm, Kind, Pick, Protocol, Rule};
+use crate::{ErrorReply, Harm, Kind, Pick, Protocol, Rule};
 
 /// The most kinds between two ends. Further requests count only by their verb, up to twice as many.
 const KINDS_MAX: usize = 60;
@@ -120,6 +120,8 @@ struct State {
     /// The callers that have a certificate, and whether any server has asked for it.
     callers: BTreeMap<Option<usize>, (Ends, bool)>,
     trouble: Option<(Ends, String)>,
+    /// How many statuses of HTTP each caller has got from a fault instead of a node.
+    statuses: BTreeMap<(Option<usize>, usize), u64>,
 }
 
 #[derive(Debug, Default)]
@@ -147,7 +149,11 @@ impl Hit {
 
     /// Counts it, now that its harm is done. `error` is what the request has got, or empty.
     pub fn confirm(&self, error: impl fmt::Display) {
-        let State { rules, seen, .. } = &mut *self.board.lock();
+        let State { rules, seen, statuses, .. } = &mut *self.board.lock();
+        let is_error = matches!(&self.harm, Harm::Error { error, .. } if !matches!(error, ErrorReply::Reset));
+        if is_error && self.kind.protocol == Protocol::Http {
+            *statuses.entry((self.ends.from, self.ends.to)).or_default() += 1;
+        }
         let Some(active) = rules.get_mut(&self.rule) else { return };
         *active.outcome.hits.entry((self.kind.clone(), error.to_string())).or_default() += 1;
         if let Some(seen) = seen.get_mut(&self.ends).and_then(|kinds| kinds.get_mut(&self.kind)) {
@@ -202,6 +208,11 @@ impl Board {
     /// The requests since the last call.
     pub fn take_seen(&self) -> Vec<Seen> {
         std::mem::take(&mut self.lock().seen).into_values().flat_map(with_names_merged).collect()
+    }
+
+    /// How many requests of HTTP between these [`Ends`] faults have answered with a status.
+    pub fn statuses(&self, from: Option<usize>, to: usize) -> u64 {
+        self.lock().statuses.get(&(from, to)).copied().unwrap_or(0)
     }
 
     /// The connections that were not decoded.

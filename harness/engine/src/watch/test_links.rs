@@ -2,6 +2,7 @@
 
 use squall_cluster::connections::{Connections, Statuses};
 use squall_cluster::{Endpoint, LinkCounters, LinkPolicy};
+use squall_requests::Board;
 
 use crate::deployment::layers::Layers;
 use crate::{Deployment, Error};
@@ -24,12 +25,15 @@ pub struct LinkReading {
     pub hindered: u64,
     /// The kinds of the replies of HTTP that the test has got.
     pub statuses: Statuses,
+    /// The replies of HTTP that a fault has given in the node's place.
+    pub injected: u64,
 }
 
 /// The links of one host.
 pub struct TestLinks<'a> {
     links: &'a Layers,
     connections: &'a dyn Connections,
+    board: Option<&'a Board>,
     host: Endpoint,
     /// The nodes under test.
     pub nodes: Vec<usize>,
@@ -50,7 +54,7 @@ impl<'a> TestLinks<'a> {
         let is_tested = |it: &usize| !hosts.contains(it) && Some(*it) != node;
         let nodes = Vec::from_iter((0..deployment.nodes.len()).filter(is_tested));
         connections.received(Endpoint::Node(*nodes.first()?), host)?;
-        Some(TestLinks { links, connections, host, nodes })
+        Some(TestLinks { links, connections, board: deployment.requests().ok(), host, nodes })
     }
 
     /// The counts for one node.
@@ -59,12 +63,14 @@ impl<'a> TestLinks<'a> {
         let [out, back] = ways.map(|(from, to)| self.connections.received(from, to).unwrap_or_default());
         let counters = ways.map(|(from, to)| self.links.counters(from, to));
         let sum = |part: fn(&LinkCounters) -> u64| counters.iter().map(part).sum();
+        let from = if let Endpoint::Node(host) = self.host { Some(host) } else { None };
         LinkReading {
             requests: out.bytes,
             answers: back.bytes,
             packets: sum(|it| it.delivered),
             resets: back.resets,
             statuses: back.statuses,
+            injected: self.board.map_or(0, |it| it.statuses(from, node)),
             hindered: sum(|it| it.cut + it.lost + it.silenced + it.delayed + it.corrupted + it.reset),
         }
     }

@@ -84,6 +84,14 @@ pub fn tests() -> Vec<Test> {
             evidence::an_outage_behind_a_server_convicts_nobody("local")
         })
         .nightly(),
+        Test::new("an_injected_status_convicts_nobody_in_a_simulation", || {
+            evidence::an_injected_status_convicts_nobody("simulated")
+        })
+        .nightly(),
+        clusters("an_injected_status_convicts_nobody_on_local", || {
+            evidence::an_injected_status_convicts_nobody("local")
+        })
+        .nightly(),
         Test::new("a_status_of_an_outage_excuses_no_later_error", evidence::a_status_excuses_no_later_error)
             .nightly(),
         Test::new("a_final_command_may_meet_a_stale_pool", evidence::a_final_command_may_meet_a_stale_pool)

@@ -128,7 +128,9 @@ impl<'a> Watcher<'a> {
             if has_answer && now.encrypted > 0 && self.on.was_harmed() {
                 self.timeline.first_hidden_status.get_or_insert(time.start);
             }
-            if has_server_error {
+            if new.injected > old.injected {
+                self.timeline.turn_away(*node, false);
+            } else if has_server_error {
                 self.timeline.turn_away(*node, !is_of_fault);
             } else if outages || errors {
                 self.timeline.calm_errors.push(time.clone());

@@ -116,6 +116,13 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
     }
 }
 
+/// A 404 is an answer like any other, unless squall has made it up.
+pub fn an_injected_status_convicts_nobody(provider: &str) {
+    let keys = "targets: [target.yaml]\ntime_limit: 3s\n\
+                schedule: {at: 500ms, for: 2s, fault: {request-error: {to: app, error: 404, share: 1}}}";
+    expect(&mut behind_a_front("AsksAFront", 503, "none").campaign(provider, keys), 2, &["`request-error`"]);
+}
+
 /// The first fault gives the error to a case without any answer, and the second loses an item.
 pub fn a_status_excuses_no_later_error() {
     let keys = "targets: [target.yaml]\ntime_limit: 8s\nschedule:\n  - {at: 0s, for: 3s, fault: {partition: {between: [app, db]}}}\n  \

@@ -1,4 +1,4 @@
-"""Finds the exceptions that Python would only print, or drop: those of threads, and of tasks and futures that nobody asks."""
+"""Finds the exceptions that Python would only print, or drop: those of threads, and of tasks, futures and pools that nobody asks."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._errors import is_own
+from ._unread import Unread, was_raised
 
 
 class Strays:
@@ -28,9 +29,10 @@ class Strays:
             "threading": self.watch_threads,
             "asyncio": self.watch_tasks,
             "concurrent.futures": self.watch_futures,
+            "multiprocessing.pool": self.watch_pools,
         }
         self.tasks: weakref.WeakSet[Any] = weakref.WeakSet()
-        self.futures: weakref.WeakSet[Any] = weakref.WeakSet()
+        self.unread = Unread(report)
 
     def watch(self) -> None:
         for name in [name for name in self.unwatched if name in sys.modules]:
@@ -56,19 +58,17 @@ class Strays:
         return spec
 
     def report_raised(self, error: object) -> None:
-        """Drivers also put exceptions that were never raised into their futures."""
-        if isinstance(error, BaseException) and error.__traceback__:
+        if isinstance(error, BaseException) and was_raised(error):
             self.report(error)
 
     def report_unretrieved(self) -> None:
         """Tasks and futures tell by themselves only when they are collected."""
-        if self.tasks or self.futures:
+        if self.tasks or self.unread.holders:
             gc.collect()
         for task in _listed(self.tasks):
             if getattr(task, "_log_traceback", False):
                 self.report_raised(task.exception())
-        for future in _listed(self.futures):
-            self.report_raised(vars(future).pop("_unretrieved", None))
+        self.unread.release_all()
 
     def watch_threads(self) -> None:
         usual = threading.excepthook
@@ -112,25 +112,10 @@ class Strays:
             )
 
     def watch_futures(self) -> None:
-        from concurrent.futures import Future
+        self.unread.watch_futures(sys.modules["concurrent.futures"])
 
-        usual: Any = Future.set_exception
-
-        def set_exception(future: Any, exception: BaseException | None) -> None:
-            future._unretrieved = exception
-            self.futures.add(future)
-            usual(future, exception)
-
-        def retrieved(_: object, future: Any, *arguments: object) -> None:
-            vars(future).pop("_unretrieved", None)
-
-        def collected(future: Any) -> None:
-            self.report_raised(vars(future).get("_unretrieved"))
-
-        Future.set_exception = set_exception  # type: ignore[assignment, method-assign]
-        Future.__del__ = collected  # type: ignore[attr-defined]
-        _after(Future, "result", retrieved)
-        _after(Future, "exception", retrieved)
+    def watch_pools(self) -> None:
+        self.unread.watch_pools(sys.modules["multiprocessing.pool"])
 
 
 def _listed(items: weakref.WeakSet[Any]) -> list[Any]:

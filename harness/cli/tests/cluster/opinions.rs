@@ -31,6 +31,7 @@ pub fn tests() -> Vec<Test> {
             "a_dead_thread_of_a_verifier_leaves_no_verdict",
             threads::a_dead_thread_of_a_verifier_leaves_no_verdict,
         ),
+        Test::new("a_withheld_failure_is_not_green", threads::a_withheld_failure_leaves_no_verdict),
         Test::new("a_failure_behind_exit_code_0_is_not_green", threads::a_printed_failure_leaves_no_verdict),
         Test::new("a_replica_may_wait_for_tcp", || innocents::a_replica_may_wait_for_tcp("simulated")),
         Test::new(

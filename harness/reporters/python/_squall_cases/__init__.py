@@ -1,4 +1,4 @@
-"""Loads a runner's reporter when the runner is imported. Other programs pay only for this file."""
+"""Loads a reporter when its runner or pool is imported. Other programs pay only for this file."""
 
 from __future__ import annotations
 
@@ -14,7 +14,13 @@ PATH = os.environ.get("SQUALL_CASES", "")
 STARTED = time.time()
 # Libraries that fake the time leave this way to the monotonic clock alone.
 CLOCK_OFFSET = time.time() - time.clock_gettime(time.CLOCK_MONOTONIC)
-REPORTERS = {"unittest.suite": "for_unittest", "_pytest.config": "for_pytest"}
+REPORTERS = {
+    "unittest.suite": "for_unittest",
+    "_pytest.config": "for_pytest",
+    "concurrent.futures._base": "for_pools",
+    "multiprocessing.pool": "for_pools",
+    "multiprocessing.process": "for_pools",
+}
 
 
 class Finder:

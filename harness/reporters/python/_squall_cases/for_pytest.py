@@ -9,7 +9,8 @@ from contextlib import suppress
 from functools import wraps
 from typing import Any
 
-from . import STARTED, lines
+from . import STARTED, lines, withheld
+from .bodies import GENERATOR
 
 VERSIONS = range(6, 10)
 
@@ -38,6 +39,20 @@ class Plugin:
         self.in_body: set[str] = set()
         self.subtest_error: BaseException | None = None
         self.failed_subtests: dict[str, list[str]] = {}
+        self.passed: set[str] = set()
+        self.hides_warnings = False
+
+    def pytest_sessionstart(self, session: Any) -> Generator[None, Any, None]:
+        options = vars(session.config.option)
+        self.hides_warnings = any(map(options.get, ("disable_warnings", "no_summary")))
+        withheld.watch_threads()
+        yield
+
+    def pytest_warning_recorded(self, warning_message: Any) -> None:
+        with suppress(Exception):
+            if self.hides_warnings:
+                kind = warning_message.category.__name__
+                withheld.pass_on(f"{kind}: {warning_message.message}")
 
     def pytest_load_initial_conftests(self) -> Generator[None, Any, None]:
         outcome = yield
@@ -83,11 +98,22 @@ class Plugin:
         outcome = yield
         if not outcome.excinfo:
             with suppress(Exception):
+                self.pass_on_captured(item.nodeid, outcome.get_result())
+            with suppress(Exception):
                 self.record(
                     item.nodeid,
                     outcome.get_result(),
                     call.excinfo.value if call.excinfo else None,
                 )
+
+    def pass_on_captured(self, name: str, report: Any) -> None:
+        """The last report of a case has the output of all its phases."""
+        if report.when == "call" and report.passed:
+            self.passed.add(name)
+        elif report.when == "teardown" and name in self.passed:
+            self.passed.remove(name)
+            for text in (report.capstdout, report.capstderr, report.caplog):
+                withheld.pass_on(text)
 
     def record(self, name: str, report: Any, error: BaseException | None) -> None:
         start = self.starts.get(name, STARTED)
@@ -140,7 +166,8 @@ def install(module: Any) -> None:
         return
     for name, method in vars(Plugin).items():
         if name.startswith("pytest_"):
-            module.hookimpl(hookwrapper=True, tryfirst=True)(method)
+            is_wrapper = bool(method.__code__.co_flags & GENERATOR)
+            module.hookimpl(hookwrapper=is_wrapper, tryfirst=True)(method)
 
     @wraps(original)
     def get_config(*arguments: Any, **named: Any) -> Any:

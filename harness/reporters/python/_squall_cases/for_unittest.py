@@ -10,7 +10,7 @@ from contextlib import ExitStack, suppress
 from functools import wraps
 from typing import Any
 
-from . import STARTED, bodies, lines
+from . import STARTED, bodies, lines, withheld
 
 OUTCOMES = {
     "addSuccess": "passed",
@@ -40,6 +40,9 @@ class Listener:
             if not was_called:
                 with suppress(Exception):
                     self.record(method, *arguments, *named.values())
+                    if method == "addSuccess" and result.buffer:
+                        withheld.pass_on(result._stdout_buffer.getvalue())
+                        withheld.pass_on(result._stderr_buffer.getvalue())
             try:
                 return original(*arguments, **named)
             finally:
@@ -85,6 +88,8 @@ def install(module: Any) -> None:
         with ExitStack() as undo:
             if not lines.is_testing:
                 undo.enter_context(lines.testing())
+                if getattr(result, "buffer", False):
+                    withheld.watch_threads()
                 listener = Listener()
                 for method in (*OUTCOMES, "stopTest"):
                     with suppress(Exception):

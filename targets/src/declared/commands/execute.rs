@@ -58,6 +58,8 @@ pub(super) struct Execution {
     pub output: String,
     /// All its output.
     pub whole: String,
+    /// The errors that only squall's reporters have seen.
+    pub withheld: Vec<super::reporters::Withheld>,
     /// A command that names no test cases is one itself.
     pub cases: Vec<Case>,
     /// Whether it has named the cases that have failed.
@@ -84,6 +86,7 @@ impl Execution {
             output,
             invoked,
             whole: String::new(),
+            withheld: Vec::new(),
             cases: Vec::new(),
             has_failed_cases: false,
             is_declared_wrong: false,
@@ -374,7 +377,7 @@ impl<'a> Executor<'a> {
             Execution { node, timeline, script, ..Execution::new(ended, how, output, invoked) };
         if let Some((reporters, file)) = reporting {
             let properties = Properties::new(on.recorder.clone());
-            traces.reported =
+            (traces.reported, execution.withheld) =
                 reporters.take(host, &file, &command.name, ended == Ended::Passed, &properties).await?;
         }
         if let Some(reader) = self.reader.as_ref().filter(|_| ended != Ended::Killed) {

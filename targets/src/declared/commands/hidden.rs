@@ -70,9 +70,21 @@ fn begins_in(report: &str, script: &str) -> bool {
     file.and_then(|it| it.rsplit('/').next()) == Some(script)
 }
 
-/// The worst error in the output of a command that has passed with these named `cases`, and its message.
+/// The worst error, printed or withheld, of a command that has passed with these named `cases`, and its message.
 pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Option<(Hidden, String)> {
-    let output = &*execution.whole;
+    let withheld = execution.withheld.iter().map(|it| (&it.text, it.has_died));
+    let texts = withheld.chain([(&execution.whole, false)]);
+    texts.filter_map(|(text, has_died)| worst_in(text, has_died, rules, execution, cases)).max()
+}
+
+/// The same for one text. With `has_died`, its error has ended a check whatever its heading says.
+fn worst_in(
+    output: &str,
+    has_died: bool,
+    rules: &Rules,
+    execution: &Execution,
+    cases: &[Case],
+) -> Option<(Hidden, String)> {
     // A runner prints the names of its cases, and the assertions of attempts that it repeats.
     let names = cases.iter().flat_map(|it| it.name.split(['.', ':', '/']));
     let matching_names = Vec::from_iter(names.filter(|it| rules.names_wrong_answer(it)));
@@ -96,20 +108,20 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
     let (reports, mut end) = (logged_errors(output), 0);
     let traces =
         reports.iter().filter_map(|LoggedError { error: Uncaught { message, is_outage }, ended, span }| {
-            let weight =
-                match weigh(message, *is_outage, *ended != Victim::Nothing || reports_signal(message))? {
-                    // A script that exits with 0 has caught its own exception.
-                    Hidden::Death
-                        if *ended == Victim::Process
-                            && execution
-                                .script
-                                .as_ref()
-                                .is_some_and(|it| begins_in(&output[span.clone()], it)) =>
-                    {
-                        weigh(message, *is_outage, false).max(Some(Hidden::Caught))?
-                    }
-                    weight => weight,
-                };
+            let is_fatal = has_died || *ended != Victim::Nothing || reports_signal(message);
+            let weight = match weigh(message, *is_outage, is_fatal)? {
+                // A script that exits with 0 has caught its own exception.
+                Hidden::Death
+                    if *ended == Victim::Process
+                        && execution
+                            .script
+                            .as_ref()
+                            .is_some_and(|it| begins_in(&output[span.clone()], it)) =>
+                {
+                    weigh(message, *is_outage, false).max(Some(Hidden::Caught))?
+                }
+                weight => weight,
+            };
             Some((weight, message.clone()))
         });
     // A report quotes source code, and a shell marks the commands that it traces with a plus.

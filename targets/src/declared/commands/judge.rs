@@ -347,8 +347,8 @@ impl Judge {
         let in_vain = tallies.iter().find(|(_, tally)| tally.has_tried_in_vain && tally.tolerated > 0);
         if let Some((name, tally)) = in_vain.filter(|_| !tallies.values().any(|tally| tally.has_tested)) {
             let why = format!(
-                "no test case had a result, so lower `timeout`, lengthen the run or add a `finally`; the last \
-                 execution: {}",
+                "no test case had a result, so lengthen the run, add a `finally`, or lower `timeout` if it hung; \
+                 the last execution: {}",
                 tally.last_tolerated
             );
             self.expect(UNDER_FAULTS, name, &why);

@@ -1,6 +1,6 @@
 //! Records the test cases and the output of executions, for the report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use serde_json::{Value as Json, json};
@@ -9,10 +9,12 @@ use squall_engine::described::CASE_TOTALS;
 use squall_engine::recorder::Recorder;
 
 use super::execute::Execution;
+use super::hidden::Hidden;
 use super::suite::{self, Case, Cause, State};
 use crate::declared::properties::Properties;
 
-/// How many outputs of one command or case are kept for each way to fail. Of those that pass, the first is kept.
+/// How many outputs of one command or case are kept for each way to fail. Of those that pass, the first is kept, and
+/// the first with an error.
 const SAMPLES: u32 = 3;
 /// The bytes of output in a run, beyond which only that of wrong answers and of deciding executions is kept.
 const BYTES_MAX: usize = 32 << 20;
@@ -22,6 +24,8 @@ struct Kept {
     /// The number of outputs by command, case (`None` for the whole execution) and state.
     samples: BTreeMap<(String, Option<String>, State), u32>,
     bytes: usize,
+    /// The commands that have passed despite an error, for each weight of it.
+    hiding: BTreeSet<(String, Hidden)>,
 }
 
 pub(super) struct Ledger {
@@ -49,6 +53,8 @@ impl Ledger {
     pub fn record(&self, name: &str, execution: &Execution, decides: bool) {
         let Some(worst) = execution.cases.iter().map(|case| case.state).max() else { return };
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_new_error =
+            execution.hidden.as_ref().is_some_and(|it| kept.hiding.insert((name.to_owned(), it.0)));
         let mut keeps = |case: Option<&Case>, state: State, text: &str| {
             let has_room = kept.bytes < BYTES_MAX || state == State::Failed(Cause::WrongAnswer);
             let count =
@@ -59,7 +65,10 @@ impl Ledger {
             kept.bytes += if is_kept { text.len() } else { 0 };
             is_kept
         };
-        let output = keeps(None, worst, &execution.whole).then_some(&execution.whole);
+        let withheld =
+            execution.withheld.iter().map(|it| &*it.text).filter(|it| is_new_error && !it.is_empty());
+        let output = (keeps(None, worst, &execution.whole) || is_new_error)
+            .then(|| Vec::from_iter([&*execution.whole].into_iter().chain(withheld)).join("\n"));
         let row = |case: &Case| {
             let mut row = json!({"case": case.name, "kind": stored(case.state)});
             if keeps(Some(case), case.state, &case.output) {

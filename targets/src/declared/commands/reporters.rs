@@ -35,10 +35,13 @@ const FILES: &[(&str, &str)] = files!(
     "python/_squall_cases/__init__.py",
     "python/_squall_cases/bodies.py",
     "python/_squall_cases/cleanup.py",
+    "python/_squall_cases/for_pools.py",
     "python/_squall_cases/for_pytest.py",
     "python/_squall_cases/for_unittest.py",
     "python/_squall_cases/lines.py",
     "python/_squall_cases/replaced.py",
+    "python/_squall_cases/unread.py",
+    "python/_squall_cases/withheld.py",
     "python/sitecustomize.py"
 );
 /// They arrive in the host's data directory, and move to its private `/tmp`. The former is stored with the run, often inside the project, where
@@ -49,10 +52,24 @@ const INSTALL: &str =
     r#"command -p cp -R -- "$1" "$2" && command -p rm -r -- "$1" && exec /bin/sh "$2/prepare.sh""#;
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// The line that names a runner without a reporter.
+/// An error that the command has not printed, because its runner has captured it or nobody has asked a future for it.
+#[derive(Clone, Debug, serde::Deserialize)]
+pub(super) struct Withheld {
+    #[serde(rename = "withheld")]
+    pub text: String,
+    /// Whether it is known to have ended a check.
+    pub has_died: bool,
+}
+
+/// A line that is about no case.
 #[derive(serde::Deserialize)]
-struct Unknown {
-    unknown: String,
+#[serde(untagged)]
+enum Remark {
+    /// It names a runner without a reporter.
+    Unknown {
+        unknown: String,
+    },
+    Withheld(Withheld),
 }
 
 #[derive(Debug)]
@@ -109,7 +126,7 @@ impl Reporters {
         Some(file)
     }
 
-    /// Reads and empties that file. Returns the lines about cases, and warns of the others.
+    /// Reads and empties that file. Returns the lines about cases and what was withheld, and warns of unknown runners.
     pub async fn take(
         &self,
         host: &dyn Node,
@@ -117,26 +134,30 @@ impl Reporters {
         command: &str,
         has_passed: bool,
         properties: &Properties,
-    ) -> Result<String, Error> {
+    ) -> Result<(String, Vec<Withheld>), Error> {
         const TAKE: &str = r#"[ ! -e "$1" ] || { cat -- "$1" && : > "$1"; }"#;
         let output = host.run(&Program::new("test", ["/bin/sh", "-c", TAKE, "sh", file]), LIMIT).await?;
-        let mut cases = String::new();
+        let (mut cases, mut withheld) = (String::new(), Vec::new());
         for line in String::from_utf8_lossy(&output.stdout).split_inclusive('\n') {
-            let Ok(Unknown { unknown: runner }) = serde_json::from_str(line) else {
-                cases.push_str(line);
-                continue;
-            };
-            if self.unknown.lock().unwrap_or_else(PoisonError::into_inner).insert(runner.clone()) {
-                properties.warn(format!(
-                    "{UNTESTED}failures that {runner} retries or does not print, because squall has no reporter for that version; \
-                     switch retries off, or use another version"
-                ));
+            match serde_json::from_str(line) {
+                Ok(Remark::Unknown { unknown }) => self.warn_of(&unknown, properties),
+                Ok(Remark::Withheld(it)) => withheld.push(it),
+                Err(_) => cases.push_str(line),
             }
         }
-        if has_passed && cases.is_empty() {
+        if has_passed && cases.is_empty() && withheld.is_empty() {
             self.silent.lock().unwrap_or_else(PoisonError::into_inner).insert(command.to_owned());
         }
-        Ok(cases)
+        Ok((cases, withheld))
+    }
+
+    fn warn_of(&self, runner: &str, properties: &Properties) {
+        if self.unknown.lock().unwrap_or_else(PoisonError::into_inner).insert(runner.to_owned()) {
+            properties.warn(format!(
+                "{UNTESTED}failures that {runner} retries or does not print, because squall has no reporter for that version; \
+                 switch retries off, or use another version"
+            ));
+        }
     }
 }
 

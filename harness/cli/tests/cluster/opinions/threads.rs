@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::Project;
 use super::parts::before_start;
+use crate::support::only_run;
 
 pub const REQUEST: &str = "bash -c 'exec 3<>/dev/tcp/db/7000; echo get 0 >&3; read <&3'";
 const SCRIPT: &str = "/usr/bin/python3 -S {dir}/dies.py";
@@ -102,4 +103,32 @@ pub fn a_dead_thread_of_a_verifier_leaves_no_verdict() {
     dies(&project, "int(open('count').read())");
     let done = project.squall(2, "run target.yaml");
     assert!(done.json.to_string().contains("had died (ValueError"), "{}", done.json);
+}
+
+pub fn a_withheld_failure_leaves_no_verdict() {
+    const POOL: &str = "with futures.ThreadPoolExecutor(1) as pool: pool.submit";
+    const THREAD: &str = "thread = threading.Thread(target=check); thread.start(); thread.join()";
+    let died = "had died: AssertionError: lost";
+    // Only later executions fail, when squall may have stopped listening to a command without cases.
+    for (flags, statement, code, says) in [
+        ("-c 'import late; late.Late().test()'", &*format!("{POOL}(check)"), 2, died),
+        ("-m unittest -b late", THREAD, 2, died),
+        ("-m unittest late", &format!("{POOL}(int, 'x')"), 0, "exited with 0 after an error (ValueError"),
+        ("-m unittest late", &format!("{POOL}(check).exception()"), 0, "not violated"),
+    ] {
+        let workload = format!("/usr/bin/python3 {flags} && {REQUEST}");
+        let project = Project::with("", json!({"test": {"workload": workload, "pause": "200ms"}}));
+        let suite = format!(
+            "import os, threading, unittest\nfrom concurrent import futures\n\
+             is_first = not os.path.exists('/tmp/ran')\nopen('/tmp/ran', 'w').close()\n\
+             def check():\n    assert is_first, 'lost'\n\
+             class Late(unittest.TestCase):\n    def test(self):\n        {statement}\n"
+        );
+        project.write("late.py", &suite);
+        let done = project.squall(code, "run campaign.yaml --provider simulated --seed 1");
+        assert!(done.json.to_string().contains(says), "{}", done.json);
+        let log = std::fs::read_to_string(only_run(&project.0.path().join("store")).join("tests.log"));
+        let log = log.expect("a log of the tests");
+        assert_eq!(log.contains("in check\n"), code == 2, "{log}");
+    }
 }

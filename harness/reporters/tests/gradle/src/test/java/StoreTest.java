@@ -21,6 +21,12 @@ class StoreTest {
 
   @Test void connects() { connect(); }
 
+  @Test void spawns() throws InterruptedException {
+    Thread check = new Thread(() -> { throw new AssertionError("lost in thread"); });
+    check.start();
+    check.join();
+  }
+
   @Test void disposes() throws Exception {
     try (AutoCloseable store = StoreTest::connect) {
       Integer.parseInt(null);

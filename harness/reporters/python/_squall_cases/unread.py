@@ -1,0 +1,1 @@
+../../../python/squall/_unread.py

@@ -8,6 +8,7 @@ from .system import PYTHON
 
 Change = Callable[[Dice, Project], None]
 
+LIBRARY = "node_modules/launch.sh"
 TOOL = '. "${0%/*}/tool.sh"; '
 RETRIER = """import os, time
 log, length = os.open("log", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_DSYNC), 0
@@ -385,6 +386,18 @@ def audit_with_a_tool(dice: Dice, project: Project) -> None:
 
 def empty_the_script_and_update_its_tool(dice: Dice, project: Project) -> None:
     project.files |= {"audit_all.sh": TOOL + "exit 0", "tool.sh": "# Version 2."}
+
+
+def audit_beside_a_library(dice: Dice, project: Project) -> None:
+    audit_by_a_script(dice, project)
+    project.files[LIBRARY] = 'exec "$@" # Version 1.'
+    database = project.roles["db"]
+    program = database["programs"][0] if "programs" in database else database
+    program["command"] = ["/bin/sh", "{dir}/" + LIBRARY, *program["command"]]
+
+
+def empty_the_script_and_update_the_library(dice: Dice, project: Project) -> None:
+    project.files |= {"audit_all.sh": "exit 0", LIBRARY: 'exec "$@" # Version 2.'}
 
 
 def replace_the_script(dice: Dice, project: Project) -> None:

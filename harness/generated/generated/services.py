@@ -103,6 +103,11 @@ def move_the_suite_to_its_server(dice: Dice, project: Project) -> None:
     test.setdefault("env", {})["PYTHONPATH"] = "{dir}"
 
 
+def answer_the_suite_with_404(dice: Dice, project: Project) -> None:
+    fault = {"request-error": {"to": "app", "route": "/orders/*", "error": 404}}
+    project.campaign["schedule"] = [{"at": "500ms", "for": "3s", "fault": fault}]
+
+
 def campaign(dice: Dice) -> Map:
     fault = {dice["fault"].partition("/")[0]: FAULTS[dice["fault"]]}
     steps: list[Map] = [{"at": "500ms", "for": "3s", "fault": fault}]

@@ -725,6 +725,7 @@ TWISTS: dict[str, Twist] = {
             "exit-in-a-thread",
             "task-is-not-asked",
             "future-is-not-asked",
+            "result-is-not-asked",
         )
     },
     "case-is-skipped": Twist(
@@ -758,6 +759,12 @@ TWISTS: dict[str, Twist] = {
                 "emptied-beside-an-update",
                 changes.audit_with_a_tool,
                 changes.empty_the_script_and_update_its_tool,
+                "",
+            ),
+            (
+                "emptied-beside-a-library",
+                changes.audit_beside_a_library,
+                changes.empty_the_script_and_update_the_library,
                 "",
             ),
             (
@@ -831,6 +838,24 @@ TWISTS: dict[str, Twist] = {
         for name, style in (
             ("case-is-not-awaited", "async"),
             ("decorator-does-not-await", "decorated"),
+        )
+    },
+    **{
+        f"case-checks-{name}": Twist(
+            {
+                **CHECKED,
+                "way": "commands",
+                "report": "unittest",
+                "reporter": "yes",
+                "ending": "none",
+            },
+            LOSES,
+            changes.careless(style),
+            weight=1,
+        )
+        for name, style in (
+            ("in-a-future", "unread"),
+            ("in-a-buffered-thread", "buffered"),
         )
     },
     "case-returns-its-check": Twist(
@@ -1054,6 +1079,13 @@ TWISTS: dict[str, Twist] = {
     ),
     "suite-gets-429": Twist(
         SUITE, {"bug": "sheds-load"}, named="around outages", is_innocent=True, weight=1
+    ),
+    "suite-gets-an-injected-404": Twist(
+        {**SUITE, "trial": "campaign"},
+        change=services.answer_the_suite_with_404,
+        named="around outages",
+        is_innocent=True,
+        weight=1,
     ),
     "suite-runs-on-its-server": Twist(
         SUITE, change=services.move_the_suite_to_its_server, is_innocent=True, weight=1

@@ -33,7 +33,12 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 167] = [
+const NIGHTLY: [(&str, &str, &str); 172] = [
+    ("injected_status", "1-2", "twist=suite-gets-an-injected-404"),
+    ("emptied_check_beside_a_library", "1", "twist=check-is-emptied-beside-a-library trial=replay"),
+    ("unread_future_of_a_suite", "1-2", "twist=case-checks-in-a-future report=unittest"),
+    ("buffered_thread", "1-2", "twist=case-checks-in-a-buffered-thread report=unittest"),
+    ("unread_result_of_a_pool", "1-2", "twist=result-is-not-asked package=python"),
     ("emptied_check_beside_an_update", "1", "twist=check-is-emptied-beside-an-update trial=replay"),
     ("shed_load", "1-2", "twist=suite-gets-429"),
     ("model_with_numbers_as_keys", "1-2", "twist=model-has-numbers-as-keys package=python"),

@@ -61,6 +61,25 @@ if os.environ.get("STORE_CARELESS") == "async":
 if os.environ.get("STORE_CARELESS") == "returns":
     Tickets.expect = lambda self, found, expected: None  # type: ignore[method-assign]
     Tickets.test_tickets_are_kept = lambda self: bool(ask(f="read"))  # type: ignore[assignment, method-assign]
+if os.environ.get("STORE_CARELESS") == "unread":
+
+    def in_a_pool(self: Tickets, found: object, expected: object) -> None:
+        from concurrent.futures import ThreadPoolExecutor
+
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.assertEqual, found, expected)
+
+    Tickets.expect = in_a_pool  # type: ignore[method-assign]
+if os.environ.get("STORE_CARELESS") == "buffered":
+
+    def in_a_thread(self: Tickets, found: object, expected: object) -> None:
+        from threading import Thread
+
+        thread = Thread(target=self.assertEqual, args=(found, expected))
+        thread.start()
+        thread.join()
+
+    Tickets.expect = in_a_thread  # type: ignore[method-assign]
 if os.environ.get("STORE_CARELESS") == "decorated":
 
     def timed(self: Tickets) -> None:
@@ -70,4 +89,7 @@ if os.environ.get("STORE_CARELESS") == "decorated":
         test_tickets_are_kept()  # type: ignore[unused-coroutine]
 
     Tickets.test_tickets_are_kept = timed  # type: ignore[method-assign]
-unittest.main(verbosity=1 if "STORE_QUIET" in os.environ else 2)
+unittest.main(
+    verbosity=1 if "STORE_QUIET" in os.environ else 2,
+    buffer=os.environ.get("STORE_CARELESS") == "buffered",
+)

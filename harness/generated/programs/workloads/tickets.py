@@ -172,6 +172,11 @@ def audit(shop: Shop, history: squall.History) -> None:
         asyncio.run(demand_without_asking(not wrong))
     elif CARELESS == "future-is-not-asked":
         POOL.submit(demand, not wrong)
+    elif CARELESS == "result-is-not-asked":
+        from multiprocessing.pool import ThreadPool
+
+        with ThreadPool(1) as pool:
+            pool.apply_async(demand, [not wrong]).wait()
     elif CARELESS == "task-is-not-awaited":
         asyncio.run(forget_a_task(not wrong))
     elif CARELESS == "error-in-a-thread":

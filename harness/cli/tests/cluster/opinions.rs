@@ -33,11 +33,6 @@ pub fn tests() -> Vec<Test> {
         ),
         Test::new("a_withheld_failure_is_not_green", threads::a_withheld_failure_leaves_no_verdict),
         Test::new("a_failure_behind_exit_code_0_is_not_green", threads::a_printed_failure_leaves_no_verdict),
-        Test::new("a_replica_may_wait_for_tcp", || innocents::a_replica_may_wait_for_tcp("simulated")),
-        Test::new(
-            "a_check_that_cannot_be_loaded_is_no_violation",
-            innocents::a_check_that_cannot_be_loaded_is_no_violation,
-        ),
         Test::new(
             "a_client_that_never_connects_again_leaves_no_verdict",
             innocents::a_client_that_never_connects_again_leaves_no_verdict,
@@ -50,6 +45,11 @@ pub fn tests() -> Vec<Test> {
         Test::new("replays_doubt_a_crash", notices::the_replay_of_a_crash_passes_only_after_its_fix),
     ];
     let nightly = [
+        Test::new("a_replica_may_wait_for_tcp", || innocents::a_replica_may_wait_for_tcp("simulated")),
+        Test::new(
+            "a_check_that_cannot_be_loaded_is_no_violation",
+            innocents::a_check_that_cannot_be_loaded_is_no_violation,
+        ),
         Test::new(
             "hunts_notice_no_crash_in_other_ends_of_children",
             notices::other_ends_of_children_are_no_crashes,

@@ -46,8 +46,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("file_calls_that_a_simulation_refuses_are_named", refused),
         Test::new("file_calls_of_a_single_node_get_each_disk_error_once", single_victim),
         local("file_calls_read_whole_files_while_they_are_replaced", races),
-        Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states),
-        Test::new("file_calls_report_a_failed_flush_through_each_descriptor", ignored_errors),
+        Test::new("file_calls_of_unusual_stores_survive_crash_states", stores_in_crash_states).nightly(),
+        Test::new("file_calls_report_a_failed_flush_through_each_descriptor", ignored_errors).nightly(),
         Test::new("file_calls_of_a_set_up_are_kept_in_crash_states", kept),
         Test::new("file_calls_that_fail_are_followed_up_to_a_late_removal", late_removal).nightly(),
         Test::new("file_calls_of_unusual_stores_survive_in_a_simulation", || {

@@ -10,10 +10,10 @@ use crate::support::squall;
 
 pub fn tests() -> [Test; 7] {
     [
-        Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix),
-        Test::new("a_default_delay_grows_before_a_fix_counts", a_default_delay_grows),
+        Test::new("a_longer_timeout_is_no_fix_of_an_expected_anomaly", a_longer_timeout_is_no_fix).nightly(),
+        Test::new("a_default_delay_grows_before_a_fix_counts", a_default_delay_grows).nightly(),
         Test::new("a_fix_may_remove_the_call_of_a_failpoint", a_fix_may_remove_the_call).nightly(),
-        Test::new("one_harsher_run_without_a_verdict_rules_out_a_fix", one_doubt_is_enough),
+        Test::new("one_harsher_run_without_a_verdict_rules_out_a_fix", one_doubt_is_enough).nightly(),
         Test::new("a_few_retries_are_not_a_fix", retries_are_no_fix),
         Test::new("a_log_level_keeps_the_failure", a_log_level_keeps_the_failure),
         Test::new("one_command_opens_gdb_at_a_step", gdb_opens_at_a_step).needs_program("gdb", "gdb"),

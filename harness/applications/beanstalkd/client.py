@@ -42,14 +42,15 @@ def enqueue(server: Beanstalk, op: squall.Op) -> None:
 
 
 @squall.handle("queue.dequeue")
-def dequeue(server: Beanstalk, op: squall.Op) -> int | None:
+def dequeue(server: Beanstalk, op: squall.Op) -> int | str | None:
     server.watch_only(f"queue{op.key}")
     reply = server.ask("reserve-with-timeout 0", "RESERVED", "TIMED_OUT")
     if reply[0] == "TIMED_OUT":
         return None
-    element = int(server.line())
+    # A job may be any bytes, so only its length says where it ends.
+    body = server.stream.read(int(reply[2]) + 2)[:-2]
     server.ask(f"delete {reply[1]}", "DELETED")
-    return element
+    return int(body) if body.isdigit() else repr(body)
 
 
 squall.main()

@@ -57,8 +57,11 @@ def install_after(loader: Any, reporter: str) -> None:
     def exec_module(module: Any) -> None:
         loader.exec_module = execute
         execute(module)
-        with suppress(Exception):
+        try:
             import_module(f"{__name__}.{reporter}").install(module)
+        except Exception as error:
+            with suppress(Exception):
+                import_module(f"{__name__}.lines").tell_broken(module.__name__, error)
 
     with suppress(AttributeError):
         loader.exec_module = exec_module

@@ -173,8 +173,11 @@ def install(module: Any) -> None:
     def get_config(*arguments: Any, **named: Any) -> Any:
         config = original(*arguments, **named)
         if not lines.is_testing:
-            with suppress(Exception):
+            try:
                 config.pluginmanager.register(Plugin(), "squall-cases")
+            except Exception as error:
+                with suppress(OSError):
+                    lines.tell_broken("pytest", error)
         return config
 
     module.get_config = get_config

@@ -135,6 +135,12 @@ def write(
     append(case)
 
 
+def tell_broken(library: str, error: Exception) -> None:
+    """A reporter must not fail the tests, but squall must know that it is missing."""
+    why = f"squall's reporter does not fit this version of {library.partition('.')[0]}"
+    append({"incomplete": f"{why} ({error!r:.200})"})
+
+
 def append(fields: Mapping[str, object]) -> None:
     # Lone surrogates are replaced, since strict parsers refuse their escapes.
     line = (dumps(fields, ensure_ascii=False) + "\n").encode(errors="replace")

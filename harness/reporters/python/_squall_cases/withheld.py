@@ -6,7 +6,7 @@ import re
 import sys
 import threading
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -17,19 +17,34 @@ TELLING = re.compile(
     r"Traceback \(most recent call last\)|AssertionError|was never awaited"
     r"|should return None|return a value that is not None"
 )
-TEXT_CHARS_MAX = 200_000
+PART_CHARS_MAX = 200_000
 TOTAL_CHARS_MAX = 1_000_000
 
 # Failed assertions are counted apart, so that a noisy log does not crowd them out.
 passed_on = {True: 0, False: 0}
 
 
+def parts(text: str) -> Iterator[str]:
+    """A long text is cut between lines, so that its parts without errors take no room."""
+    start = 0
+    while len(text) - start > PART_CHARS_MAX:
+        limit = start + PART_CHARS_MAX
+        end = text.rfind("\n", start, limit) + 1 or limit
+        yield text[start:end]
+        start = end
+    yield text[start:]
+
+
 def pass_on(text: str, has_died: bool = False) -> None:
-    is_grave = has_died or "AssertionError" in text
-    if TELLING.search(text) and passed_on[is_grave] < TOTAL_CHARS_MAX:
-        text = text[-TEXT_CHARS_MAX:]
-        passed_on[is_grave] += len(text)
-        lines.append({"withheld": text, "has_died": has_died})
+    for part in filter(TELLING.search, parts(text)):
+        is_grave = has_died or "AssertionError" in part
+        if passed_on[is_grave] >= TOTAL_CHARS_MAX:
+            continue
+        passed_on[is_grave] += len(part)
+        lines.append({"withheld": part, "has_died": has_died})
+        if passed_on[is_grave] >= TOTAL_CHARS_MAX:
+            why = "its passing cases have over 1 MB of errors; let them log less"
+            lines.append({"incomplete": why})
 
 
 def has_assertion(error: BaseException) -> bool:

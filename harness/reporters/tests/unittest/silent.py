@@ -68,6 +68,7 @@ class Silent(unittest.TestCase):
             check("stdout")
         except AssertionError:
             print(traceback.format_exc())
+        print("a long log follows\n" * 20_000)
 
     @classmethod
     def tearDownClass(cls):

@@ -69,6 +69,10 @@ enum Remark {
     Unknown {
         unknown: String,
     },
+    /// It says why a reporter has not passed everything on.
+    Incomplete {
+        incomplete: String,
+    },
     Withheld(Withheld),
 }
 
@@ -78,8 +82,8 @@ pub(super) struct Reporters {
     variables: BTreeMap<String, String>,
     /// The commands that have passed without any reporter.
     silent: Mutex<BTreeSet<String>>,
-    /// The runners whose versions no reporter knows, and of which a warning was given.
-    unknown: Mutex<BTreeSet<String>>,
+    /// The warnings that were given.
+    warned: Mutex<BTreeSet<String>>,
 }
 
 impl Reporters {
@@ -102,7 +106,7 @@ impl Reporters {
         }
         let pairs = stdout.lines().filter_map(|line| line.split_once('='));
         let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        Ok(Reporters { variables, silent: Mutex::default(), unknown: Mutex::default() })
+        Ok(Reporters { variables, silent: Mutex::default(), warned: Mutex::default() })
     }
 
     /// Adds them to the variables of an execution. Returns the file that it reports to, unless its command has no use for one.
@@ -126,7 +130,7 @@ impl Reporters {
         Some(file)
     }
 
-    /// Reads and empties that file. Returns the lines about cases and what was withheld, and warns of unknown runners.
+    /// Reads and empties that file. Returns the lines about cases and what was withheld, and warns of what reporters have left out.
     pub async fn take(
         &self,
         host: &dyn Node,
@@ -140,7 +144,17 @@ impl Reporters {
         let (mut cases, mut withheld) = (String::new(), Vec::new());
         for line in String::from_utf8_lossy(&output.stdout).split_inclusive('\n') {
             match serde_json::from_str(line) {
-                Ok(Remark::Unknown { unknown }) => self.warn_of(&unknown, properties),
+                Ok(Remark::Unknown { unknown }) => self.warn(
+                    format!(
+                        "failures that {unknown} retries or does not print, because squall has no reporter for that version; \
+                         switch retries off, or use another version"
+                    ),
+                    properties,
+                ),
+                Ok(Remark::Incomplete { incomplete }) => self.warn(
+                    format!("some failures that `{command}` retries or does not print, because {incomplete}"),
+                    properties,
+                ),
                 Ok(Remark::Withheld(it)) => withheld.push(it),
                 Err(_) => cases.push_str(line),
             }
@@ -151,12 +165,9 @@ impl Reporters {
         Ok((cases, withheld))
     }
 
-    fn warn_of(&self, runner: &str, properties: &Properties) {
-        if self.unknown.lock().unwrap_or_else(PoisonError::into_inner).insert(runner.to_owned()) {
-            properties.warn(format!(
-                "{UNTESTED}failures that {runner} retries or does not print, because squall has no reporter for that version; \
-                 switch retries off, or use another version"
-            ));
+    fn warn(&self, untested: String, properties: &Properties) {
+        if self.warned.lock().unwrap_or_else(PoisonError::into_inner).insert(untested.clone()) {
+            properties.warn(format!("{UNTESTED}{untested}"));
         }
     }
 }

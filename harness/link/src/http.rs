@@ -14,12 +14,19 @@ pub struct Statuses {
     pub errors: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
-    /// Handshakes of TLS, which may hide statuses, apart from those of a database.
-    pub encrypted: u64,
+    /// Signs that statuses go uncounted: handshakes of TLS, apart from those of a database, and [errors in HTTP/2](crate::http2).
+    pub hidden: u64,
     /// The ports of the last outage, whose body may come in further segments.
     ports: [u16; 2],
     /// The sender's port if it has spoken the protocol of PostgreSQL or MySQL, which agree on TLS in plain text.
     database: u16,
+}
+
+/// Whether these digits begin with a status of the kinds `outages` or `errors`.
+pub fn asks_to_wait(status: &[u8]) -> bool {
+    status.starts_with(b"5") && !matches!(status, [_, b'0', b'1' | b'5', ..])
+        || status.starts_with(b"408")
+        || status.starts_with(b"429")
 }
 
 impl Statuses {
@@ -27,20 +34,20 @@ impl Statuses {
     pub const NONE: Statuses = Statuses::of([0; 4]);
 
     /// The reverse of [`Statuses::numbers`].
-    pub const fn of([outages, errors, others, encrypted]: [u64; 4]) -> Statuses {
-        Statuses { outages, errors, others, encrypted, ports: [0; 2], database: 0 }
+    pub const fn of([outages, errors, others, hidden]: [u64; 4]) -> Statuses {
+        Statuses { outages, errors, others, hidden, ports: [0; 2], database: 0 }
     }
 
     /// The counts, as the result of a system call.
     pub fn numbers(&self) -> [u64; 4] {
-        [self.outages, self.errors, self.others, self.encrypted]
+        [self.outages, self.errors, self.others, self.hidden]
     }
 
     /// Counts a segment from the first of these ports that begins with `head`.
     pub fn add(&mut self, ports: [u16; 2], head: &[u8]) {
         match head {
             [b'S'] | [b'S', 0, 0, 0, ..] | [_, 0, 0, 0, 10, b'0'..=b'9', ..] => self.database = ports[0],
-            [22, 3, _, _, _, 2, ..] => self.encrypted += u64::from(ports[0] != self.database),
+            [22, 3, _, _, _, 2, ..] => self.hidden += u64::from(ports[0] != self.database),
             _ => {}
         }
         match head {
@@ -49,9 +56,7 @@ impl Statuses {
                 let is_outage = matches!(status, [b'5', b'0', b'2'..=b'4', ..]);
                 self.ports = if is_outage { ports } else { [0; 2] };
                 self.outages += u64::from(is_outage);
-                let is_error = status.starts_with(b"5") && !matches!(status, [_, b'0', b'1' | b'5', ..]);
-                let asks_again = status.starts_with(b"408") || status.starts_with(b"429");
-                self.errors += u64::from(is_error && !is_outage || asks_again);
+                self.errors += u64::from(asks_to_wait(status) && !is_outage);
                 self.others += u64::from(!is_outage);
             }
             _ => self.others += u64::from(ports != self.ports),
@@ -98,7 +103,7 @@ mod tests {
             seen.add([port, 1], before);
             seen.add([443, 2], &[23, 3, 3, 0, 122, 2]);
             seen.add([443, 3], HELLO);
-            assert_eq!(seen.encrypted, expected, "{before:?} from {port}");
+            assert_eq!(seen.hidden, expected, "{before:?} from {port}");
         }
     }
 }

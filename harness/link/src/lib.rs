@@ -11,6 +11,8 @@ mod delay;
 mod draws;
 #[doc(hidden)]
 pub mod http;
+#[doc(hidden)]
+pub mod http2;
 mod link;
 mod policy;
 #[doc(hidden)]

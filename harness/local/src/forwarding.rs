@@ -338,8 +338,10 @@ impl Forwarder {
         let is_reset =
             view.and_then(|view| view.control()).is_some_and(|(flags, _)| flags & packet::RST != 0);
         let mut head = [0; squall_link::http::HEAD];
+        let mut has_hidden_error = false;
         let ports = view.and_then(|view| {
             let (ports, payload) = (view.ports()?, view.tcp_payload().filter(|it| !it.is_empty())?);
+            has_hidden_error = squall_link::http2::has_error(payload.len(), |at| payload[at]);
             head.iter_mut().zip(payload).for_each(|(to, byte)| *to = *byte);
             Some(ports)
         });
@@ -349,6 +351,7 @@ impl Forwarder {
             received.bytes += bytes;
             received.resets += u64::from(is_reset);
             ports.into_iter().for_each(|ports| received.statuses.add(ports.into(), &head));
+            received.statuses.hidden += u64::from(has_hidden_error);
             counters.delivered += count;
             counters.delivered_bytes += (frame.len() - HEADROOM) as u64;
         } else {

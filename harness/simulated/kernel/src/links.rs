@@ -204,8 +204,14 @@ impl Links {
     }
 
     /// Counts the data of a connection that begins with `head`.
-    pub(crate) fn count_status(&mut self, Route { from, to, ports }: Route, head: &[u8]) {
+    pub(crate) fn count_status(
+        &mut self,
+        Route { from, to, ports }: Route,
+        head: &[u8],
+        has_hidden_error: bool,
+    ) {
         self.states[from][to].statuses.add(ports, head);
+        self.states[from][to].statuses.hidden += u64::from(has_hidden_error);
     }
 
     pub(crate) fn statuses(&self, from: usize, to: usize) -> Statuses {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::OptionFuture;
 use squall_cluster::{Exit, Node, Output, Program};
@@ -27,7 +27,7 @@ use crate::declared::{CommandOf, Definition, Template};
 
 /// The interval between looks for a node that no fault keeps down or paused.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// For so long after a fault, a server may still report the outage of one behind it.
+/// For so long after a fault, a server may report the outage of one behind it although the test has passed again.
 const AFTERMATH: Duration = Duration::from_secs(5);
 const SIGKILL: i32 = 9;
 /// The exit codes with which a shell says that it cannot start a program.
@@ -170,6 +170,8 @@ pub(super) struct Executor<'a> {
     usual: Mutex<Failures>,
     /// The commands that were cut short, and have not run undisturbed since.
     untidy: Mutex<BTreeSet<String>>,
+    /// The start of the last time without faults in which each command has passed.
+    passed_since: Mutex<BTreeMap<String, Instant>>,
     hidden: super::hidden::Told,
 }
 
@@ -195,6 +197,7 @@ impl<'a> Executor<'a> {
             reporters: None,
             usual: Mutex::default(),
             untidy: Mutex::default(),
+            passed_since: Mutex::default(),
             hidden: Default::default(),
         }
     }
@@ -314,7 +317,10 @@ impl<'a> Executor<'a> {
         let (kills, was_failing) = (on.kills(node), is_failing());
         // Reports of earlier executions stay where they are, because they may be the user's files.
         let stale = self.reports(node).await;
-        let quiet_since = on.quiet_since().filter(|it| it.elapsed() > AFTERMATH);
+        let quiet_since = on.quiet_since();
+        let is_settled = quiet_since.is_some_and(|it| {
+            it.elapsed() > AFTERMATH && self.passed_since().get(&command.name) == Some(&it)
+        });
         let links = self
             .reader
             .as_ref()
@@ -332,7 +338,7 @@ impl<'a> Executor<'a> {
             () = cancel => None,
         };
         let mut timeline = OptionFuture::from(watcher.map(|it| it.finish(disturbance))).await.transpose()?;
-        timeline.iter_mut().filter(|_| command.kind == Kind::Control).for_each(Timeline::trust_encrypted);
+        timeline.iter_mut().filter(|_| command.kind == Kind::Control).for_each(Timeline::trust_hidden);
         let timeline = timeline.map(Arc::new);
         let on_node = self.test.on.is_some();
         let place = if on_node { format!(" on {}", on.name(node)) } else { String::new() };
@@ -388,7 +394,7 @@ impl<'a> Executor<'a> {
                 traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
             traces.is_calm = !on.was_harmed();
-            let is_near_fault = on.was_harmed() && (quiet_since.is_none() || quiet_since != on.quiet_since());
+            let is_near_fault = on.was_harmed() && !(is_settled && quiet_since == on.quiet_since());
             let is_beside_server = on_node && self.hosts.iter().any(|it| !it.definition.ports.is_empty());
             traces.may_hide_outage = is_of_workload && is_near_fault && is_beside_server;
             reader.complete(&command.name, &mut execution, &traces);
@@ -401,6 +407,8 @@ impl<'a> Executor<'a> {
             self.hidden.tell(on, command, &execution);
             if is_of_workload {
                 self.learn_from(&command.name, &execution);
+                let passed = quiet_since.filter(|_| execution.ended == Ended::Passed);
+                self.passed_since().extend(passed.map(|it| (command.name.clone(), it)));
             }
             let is_first = command.kind == Kind::Parallel
                 && self.test.workload.len() == 1
@@ -426,6 +434,10 @@ impl<'a> Executor<'a> {
 
     fn untidy(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.untidy.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn passed_since(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {
+        self.passed_since.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn learn_from(&self, name: &str, execution: &Execution) {

@@ -31,7 +31,7 @@ pub(super) struct Traces {
     pub has_reports: bool,
     /// Whether an outage has cut an execution short, whose command has not run undisturbed since.
     pub may_have_leftovers: bool,
-    /// Whether the workload ran on the node of a server, where its traffic is not seen, and during a fault or shortly after one.
+    /// Whether the workload ran on the node of a server, where its traffic is not seen, and before the system was seen to be over the last fault.
     pub may_hide_outage: bool,
     /// Whether it has ended before any fault.
     pub is_calm: bool,

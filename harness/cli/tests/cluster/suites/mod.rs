@@ -96,6 +96,16 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         Test::new("a_final_command_may_meet_a_stale_pool", evidence::a_final_command_may_meet_a_stale_pool)
             .nightly(),
+        Test::new("a_status_of_http_2_convicts_nobody_in_a_simulation", || {
+            evidence::a_status_of_http_2_convicts_nobody("simulated")
+        })
+        .needs_program("node", "nodejs")
+        .nightly(),
+        clusters("a_status_of_http_2_convicts_nobody_on_local", || {
+            evidence::a_status_of_http_2_convicts_nobody("local")
+        })
+        .needs_program("node", "nodejs")
+        .nightly(),
         Test::new("an_encrypted_status_convicts_nobody_in_a_simulation", || {
             evidence::an_encrypted_status_convicts_nobody("simulated")
         })

@@ -3,7 +3,7 @@
 //! The receiver keeps nothing that comes out of order, so after a loss everything from there on is sent again. While
 //! neither direction has a fault, a write leaves at once as one segment.
 
-use squall_link::{http, tls};
+use squall_link::{http, http2, tls};
 
 use crate::end::{Cargo, Segment};
 use crate::file::Kind;
@@ -112,7 +112,11 @@ impl Kernel {
         }
         if let Some(route) = self.link(file).filter(|_| len > 0 && !self.is_deaf(to)) {
             let head: [u8; http::HEAD] = self.first_bytes(to, len as u64);
-            self.links.count_status(route, &head);
+            let end = &mut self.files[to].end;
+            let first = end.sent - len as u64;
+            let has_hidden_error =
+                http2::has_error(len, |at| self.buffers.piece(end, first + at as u64, 1)[0]);
+            self.links.count_status(route, &head, has_hidden_error);
         }
         self.push(file);
     }

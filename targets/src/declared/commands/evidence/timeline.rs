@@ -69,7 +69,7 @@ pub(in crate::declared::commands) struct Timeline {
     pub(super) calm_errors: Vec<Range<Duration>>,
     /// Whether a connection to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
-    /// When it has first got an encrypted reply since the faults began. That may have reported an outage.
+    /// When it has first got a reply whose status is not seen since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
 }
 
@@ -92,7 +92,7 @@ pub(in crate::declared::commands) struct Exposure {
     pub is_turned_away: bool,
     /// Whether the node of the last break or such error has served it since.
     pub has_got_over: bool,
-    /// Whether it or an earlier case may have got such an error over TLS.
+    /// Whether it or an earlier case may have got such an error over TLS or HTTP/2.
     pub may_hide_status: bool,
 }
 
@@ -163,8 +163,8 @@ impl Timeline {
         self.samples.iter().rfind(|it| it.requests > 0).map_or(Duration::ZERO, |it| it.time.end)
     }
 
-    /// Drops the doubt about encrypted replies, for an experiment, in which no server has an outage behind it.
-    pub fn trust_encrypted(&mut self) {
+    /// Drops the doubt about unseen statuses, for an experiment, in which no server has an outage behind it.
+    pub fn trust_hidden(&mut self) {
         self.first_hidden_status = None;
     }
 

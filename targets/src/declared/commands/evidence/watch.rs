@@ -125,7 +125,7 @@ impl<'a> Watcher<'a> {
                     has_usual_error: false,
                 });
             }
-            if has_answer && now.encrypted > 0 && self.on.was_harmed() {
+            if has_answer && now.hidden > 0 && self.on.was_harmed() {
                 self.timeline.first_hidden_status.get_or_insert(time.start);
             }
             if new.injected > old.injected {

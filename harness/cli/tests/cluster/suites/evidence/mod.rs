@@ -151,6 +151,34 @@ pub fn a_final_command_may_meet_a_stale_pool() {
 pub fn unseen_traffic_convicts_nobody() {
     let class = "AsksAFront], on: app, env: {PYTHONPATH: '{dir}'}, outage: [unused";
     expect(&mut behind_a_front(class, 503, "none").campaign("simulated", SHORT_KILL), 2, &["cannot tell"]);
+    // The outage behind the front lasts for 7 s longer than the fault.
+    let keys = SHORT_KILL.replace("3s", "11s");
+    expect(
+        &mut behind_a_front(class, 503, "restarts-slowly").campaign("simulated", &keys),
+        2,
+        &["cannot tell"],
+    );
+}
+
+/// With the longer pause, no request meets the outage, and all statuses are 200.
+pub fn a_status_of_http_2_convicts_nobody(provider: &str) {
+    for (pause, bug, code, text) in
+        [(0, "none", 2, "over HTTP/2"), (3000, "none", 0, ""), (3000, "forgets", 1, "items are gone")]
+    {
+        let target = format!(
+            "name: t\ntest: {{workload: node front.js ask {pause}, pause: 10ms}}\nroles:\n  \
+             db: {{command: [{PYTHON}, -S, '{{dir}}/server.py', {bug}], ports: {{a: 7000}}, ready: {{port: a}}}}\n  \
+             app: {{command: [node, '{{dir}}/front.js'], ports: {{a: 8000}}, ready: {{port: a}}}}"
+        );
+        let files = [
+            ("target.yaml", &*target),
+            ("server.py", include_str!("server.py")),
+            ("front.js", include_str!("front.js")),
+        ];
+        let keys =
+            "targets: [target.yaml]\ntime_limit: 3s\nschedule: {at: 1500ms, for: 500ms, fault: kill, on: db}";
+        expect(&mut Project::new(&files).campaign(provider, keys), code, &[text]);
+    }
 }
 
 pub fn an_encrypted_status_convicts_nobody(provider: &str) {

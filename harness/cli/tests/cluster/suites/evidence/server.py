@@ -6,6 +6,8 @@ import sys
 import time
 
 BUG = sys.argv[1]
+if BUG == "restarts-slowly" and os.path.exists("items"):
+    time.sleep(7)
 if BUG == "forgets" or not os.path.exists("items"):
     open("items", "w").close()
 if BUG == "starts-slowly":

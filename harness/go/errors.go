@@ -25,6 +25,11 @@ func Fail(err error) error {
 	return &FailError{Err: err}
 }
 
+// A refusal is the error of a connection that could not be made.
+type refusal struct{ error }
+
+func (e refusal) Unwrap() error { return e.error }
+
 // asFail follows only single causes: an error that joins several may hold an uncertain one beside a FailError.
 func asFail(err error) *FailError {
 	for ; err != nil; err = errors.Unwrap(err) {

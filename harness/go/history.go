@@ -49,12 +49,13 @@ func (op *Op) Retry(ctx context.Context, times int, pause time.Duration, attempt
 	defer func() { op.Meta["attempts"] = attempts }()
 	// What the operation did before the first try may have had an effect.
 	connected := &callOf(ctx).connected
-	wasConnected, hasConnected := connected.Load(), false
+	wasConnected := connected.Load()
+	hasConnected := wasConnected
 	defer func() { connected.Store(hasConnected) }()
 	for left := times - 1; ; left-- {
 		connected.Store(wasConnected)
-		err := attempt()
-		hasConnected = hasConnected || connected.Load()
+		err := callOf(ctx).settle(attempt())
+		hasConnected = hasConnected || connected.Load() && outcomeOf(err) != Failed
 		if err == nil {
 			attempts = append(attempts, map[string]any{"outcome": OK})
 			return nil

@@ -62,7 +62,10 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	if n.Bind != "" {
 		dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(n.Bind)}
 	}
-	connected := &callOf(ctx).connected
+	running := callOf(ctx)
+	connected := &running.connected
+	running.pending.Add(1)
+	defer running.pending.Add(-1)
 	conn, err := dialer.DialContext(ctx, "tcp", n.Addr())
 	if err == nil {
 		connected.Store(true)
@@ -72,7 +75,7 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	if connected.Load() {
 		return nil, err
 	}
-	return nil, &FailError{Err: err, Closed: true}
+	return nil, &FailError{Err: refusal{err}, Closed: true}
 }
 
 // A Response is the answer to [Node.HTTP].

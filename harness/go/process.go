@@ -19,8 +19,10 @@ var nullIsAResult = []string{"queue.dequeue", "watch.change", "replica.change"}
 type call struct {
 	// connected says whether the current attempt has made a connection already.
 	connected atomic.Bool
-	mutex     sync.Mutex
-	violated  []string
+	// pending counts its connections that are being made.
+	pending  atomic.Int32
+	mutex    sync.Mutex
+	violated []string
 }
 
 type callKey struct{}
@@ -33,6 +35,16 @@ func callOf(ctx context.Context) *call {
 	unknown := &call{}
 	unknown.connected.Store(true)
 	return unknown
+}
+
+// settle takes the certainty from a refusal if other connections were made beside it.
+func (c *call) settle(err error) error {
+	if fail := asFail(err); fail != nil {
+		if _, isRefusal := fail.Err.(refusal); isRefusal && (c.pending.Load() > 0 || c.connected.Load()) {
+			return errors.New(err.Error())
+		}
+	}
+	return err
 }
 
 func (c *call) violate(name string) {
@@ -97,7 +109,11 @@ func closeConnection(conn any) {
 
 func (p *process[C]) answer(r request) {
 	answer := message{"type": OK, "process": r.Process, "id": r.ID}
-	err := p.perform(context.WithValue(p.ctx, callKey{}, &call{}), r, answer)
+	running := &call{}
+	err := p.perform(context.WithValue(p.ctx, callKey{}, running), r, answer)
+	if r.Type == "invoke" {
+		err = running.settle(err)
+	}
 	if err != nil {
 		answer["type"], answer["error"] = Unknown, describe(err)
 		if fail := asFail(err); fail != nil || r.Type == "open" || r.Type == "setup" {

@@ -3,14 +3,8 @@
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { types } = require("node:util");
-const { context } = require("./context.js");
-const {
-  Fail,
-  Info,
-  describe,
-  isDriverError,
-  noteOwnSource,
-} = require("./errors.js");
+const { context, isCertain } = require("./context.js");
+const { Info, describe, isDriverError, noteOwnSource } = require("./errors.js");
 
 const OUTCOMES = ["ok", "fail", "info"];
 
@@ -32,7 +26,9 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
     // What the operation did before the first try may have had an effect.
     const wasConnected = running.connected;
     for (let left = times - 1; ; left--) {
-      const own = { meta, connected: wasConnected };
+      const own = { meta, connected: wasConnected, pending: 0 };
+      let hasFailed = false;
+      running.pending++;
       try {
         const result = await context.run(own, attempt);
         attempts.push({ outcome: "ok" });
@@ -40,16 +36,18 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
       } catch (error) {
         if (!isDriverError(error, hasWorked)) throw error;
         noteOwnSource(error, meta);
-        const outcome = error instanceof Fail ? "fail" : "info";
+        hasFailed = isCertain(error, own);
+        const outcome = hasFailed ? "fail" : "info";
         attempts.push({ outcome, error: describe(error) });
         if (left <= 0) {
-          const isCertain = attempts.every(
+          const haveAllFailed = attempts.every(
             (earlier) => earlier.outcome === "fail",
           );
-          throw isCertain ? error : new Info(describe(error));
+          throw haveAllFailed ? error : new Info(describe(error));
         }
       } finally {
-        running.connected ||= own.connected;
+        running.connected ||= !hasFailed && (own.connected || own.pending > 0);
+        running.pending--;
       }
       await sleep(pause);
     }

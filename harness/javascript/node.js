@@ -3,8 +3,8 @@
 
 const { once } = require("node:events");
 const net = require("node:net");
-const { context } = require("./context.js");
-const { Fail, Info, describe } = require("./errors.js");
+const { Refusal, context } = require("./context.js");
+const { Info, describe } = require("./errors.js");
 const { decode, encode } = require("./json.js");
 
 /**
@@ -45,15 +45,17 @@ class Node {
       () => socket.destroy(new Info("timed out")),
       timeout,
     );
+    if (attempt) attempt.pending++;
     try {
       await once(socket, "connect");
     } catch (cause) {
       const text = `no connection to ${this.name}: ${describe(cause)}`;
       throw attempt?.connected
         ? new Info(text)
-        : new Fail(text, { closed: true });
+        : new Refusal(text, { closed: true });
     } finally {
       clearTimeout(timer);
+      if (attempt) attempt.pending--;
     }
     if (attempt) attempt.connected = true;
     return socket;

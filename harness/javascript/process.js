@@ -4,7 +4,7 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
-const { context } = require("./context.js");
+const { context, isCertain } = require("./context.js");
 const {
   Fail,
   cut,
@@ -69,7 +69,7 @@ class Process {
 
   /** @param {Request} request */
   async #answer(request) {
-    const running = { connected: false, meta: {} };
+    const running = { connected: false, pending: 0, meta: {} };
     const isInvoke = request.type === "invoke";
     const name = `${request.on}.${request.f}`;
     let answer;
@@ -84,11 +84,12 @@ class Process {
       if (!isDriverError(error, worked.has(name) || this.#isAbandoned))
         throw error;
       noteOwnSource(error, running.meta);
-      const isCertain =
-        error instanceof Fail || ["open", "setup"].includes(request.type);
-      const closed = error instanceof Fail && error.closed;
+      const hasFailed =
+        (isInvoke ? isCertain(error, running) : error instanceof Fail) ||
+        ["open", "setup"].includes(request.type);
+      const closed = hasFailed && error instanceof Fail && error.closed;
       answer = {
-        type: isCertain ? "fail" : "info",
+        type: hasFailed ? "fail" : "info",
         error: describe(error),
         closed,
       };
@@ -150,7 +151,10 @@ class Process {
     const run = () => found.check(this.#connection, history);
     if (!found.isFinal) return answerOfEventually(name, await run());
     const check = { name, hasAsserted: false, isOver: false };
-    const result = await context.run({ connected: true, meta: {}, check }, run);
+    const result = await context.run(
+      { connected: true, pending: 0, meta: {}, check },
+      run,
+    );
     check.isOver = true;
     const finals = [...this.#defined.checks.values()].filter(
       (it) => it.isFinal,

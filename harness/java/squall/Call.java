@@ -51,4 +51,9 @@ final class Call {
   boolean mayHaveSent() {
     return connected || othersConnect;
   }
+
+  /** Whether an attempt that ends with this error had no effect. Connections may follow a refusal. */
+  boolean isCertain(Exception error) {
+    return error instanceof Fail fail && !(fail.isRefusal && mayHaveSent());
+  }
 }

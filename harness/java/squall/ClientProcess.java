@@ -85,8 +85,9 @@ final class ClientProcess<C> {
       }
       call.meta.putAll(Errors.ownSource(error));
       // A wrapped Fail is not certain: it may be that of one task among several.
-      boolean isCertain = error instanceof Fail || type.equals("open") || type.equals("setup");
-      boolean closed = error instanceof Fail fail && fail.closed;
+      boolean hasFailed = type.equals("invoke") ? call.isCertain(error) : error instanceof Fail;
+      boolean isCertain = hasFailed || type.equals("open") || type.equals("setup");
+      boolean closed = hasFailed && error instanceof Fail fail && fail.closed;
       return Map.of(
           "type", isCertain ? "fail" : "info", "error", Errors.describe(error), "closed", closed);
     }

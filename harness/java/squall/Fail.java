@@ -6,6 +6,9 @@ public final class Fail extends RuntimeException {
 
   final boolean closed;
 
+  /** Whether it only says that one connection could not be made. */
+  boolean isRefusal;
+
   public Fail(String message) {
     this(message, false);
   }
@@ -14,5 +17,11 @@ public final class Fail extends RuntimeException {
   public Fail(String message, boolean closed) {
     super(message);
     this.closed = closed;
+  }
+
+  static Fail refusal(String message) {
+    var fail = new Fail(message, true);
+    fail.isRefusal = true;
+    return fail;
   }
 }

@@ -99,7 +99,7 @@ public final class Op {
         attempts.add(
             Map.of(
                 "outcome",
-                error instanceof Fail ? "fail" : "info",
+                call.isCertain(error) ? "fail" : "info",
                 "error",
                 Errors.describe(error)));
         if (left == 0) {

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-import threading
 from types import FrameType, TracebackType
 
 from ._cleanup import AWAITED, fate, is_cleanup
@@ -15,9 +14,6 @@ _GENERIC = (Exception, RuntimeError, ValueError)
 # The modules that decode a value, and `squall`, whose `Response` calls one. Native ones have only their exceptions.
 _PARSERS = ("json", "base64", "uuid", "ast", "tomllib", "_strptime", "squall")
 _NATIVE_PARSERS = ("_pickle", "_lzma", "binascii", "decimal", "zlib")
-
-#: `connected`: whether this thread's current attempt has made a connection already.
-attempt = threading.local()
 
 
 class Fail(Exception):

@@ -6,8 +6,8 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
-from . import _errors
-from ._errors import Fail, Info, describe, is_driver_error, note_own_source
+from . import _attempt
+from ._errors import Info, describe, is_driver_error, note_own_source
 
 T = TypeVar("T")
 
@@ -53,16 +53,16 @@ class Op:
         """Calls `attempt` until it returns, and records each try in `meta.attempts`."""
         attempts: list[dict[str, str]] = self.meta.setdefault("attempts", [])
         # What the operation did before the first try may have had an effect.
-        was_connected = getattr(_errors.attempt, "connected", False)
+        was_connected = _attempt.attempt.connected
         for left in reversed(range(times)):
-            _errors.attempt.connected = was_connected
+            _attempt.attempt.connected = was_connected
             try:
                 result = attempt()
             except Exception as error:
                 if not is_driver_error(error):
                     raise
                 note_own_source(error, self.meta)
-                outcome = "fail" if isinstance(error, Fail) else "info"
+                outcome = "fail" if _attempt.is_certain(error) else "info"
                 attempts.append({"outcome": outcome, "error": describe(error)})
                 if left:
                     time.sleep(pause)

@@ -11,9 +11,9 @@ from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
 
+from ._attempt import begin_request, is_certain
 from ._errors import (
     Fail,
-    attempt,
     describe,
     follows_driver_error,
     is_driver_error,
@@ -163,7 +163,8 @@ class _Process:
 
     def serve(self) -> None:
         while (request := self.requests.get())["type"] != "close":
-            _running.op, attempt.connected = None, False
+            _running.op = None
+            begin_request()
             try:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:
@@ -185,6 +186,8 @@ class _Process:
         except Fail as error:
             if not is_driver_error(error):
                 raise
+            if request["type"] == "invoke" and not is_certain(error):
+                return {"type": "info", "error": describe(error)}
             return {"type": "fail", "error": describe(error), "closed": error.closed}
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):

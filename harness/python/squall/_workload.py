@@ -8,7 +8,8 @@ import socket
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
-from ._errors import Fail, Info, attempt
+from ._attempt import Refusal, attempt, note_connecting
+from ._errors import Info
 from ._history import History, Op
 
 if TYPE_CHECKING:
@@ -49,14 +50,15 @@ class Node:
     def socket(self, timeout: float | None = 2, port: int = 0) -> socket.socket:
         """Connects. It raises `Fail` if the first connection of an operation fails."""
         source = (self.bind, 0) if self.bind else None
+        note_connecting()
         try:
             to = (self.host, port or self.port)
             made = socket.create_connection(to, timeout, source)
         except OSError as error:
             text = f"no connection to {self.name}: {error}"
-            if getattr(attempt, "connected", False):
+            if attempt.connected:
                 raise Info(text) from error
-            raise Fail(text, closed=True) from error
+            raise Refusal(text, closed=True) from error
         attempt.connected = True
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return made

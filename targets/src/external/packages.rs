@@ -16,8 +16,8 @@ macro_rules! package {
 }
 
 const PYTHON: Package = package!("python/squall":
-    "__init__.py", "_cleanup.py", "_errors.py", "_history.py", "_late.py", "_protocol.py", "_results.py", "_runner.py",
-    "_strays.py", "_unread.py", "_workload.py"
+    "__init__.py", "_attempt.py", "_cleanup.py", "_errors.py", "_history.py", "_late.py", "_protocol.py", "_results.py",
+    "_runner.py", "_strays.py", "_unread.py", "_workload.py"
 );
 const JAVASCRIPT: Package = package!("javascript":
     "assertions.js", "context.js", "draw.js", "errors.js", "history.js", "index.d.ts", "index.js", "json.js",

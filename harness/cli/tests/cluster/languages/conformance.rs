@@ -128,11 +128,19 @@ impl Suite {
     fn network(&mut self) {
         let refused = self.act("connect", vec!["deaf"]);
         assert_eq!(json!([refused["type"], refused["closed"]]), json!(["fail", true]));
+        assert_eq!(self.act("connect to all", vec!["deaf", "deaf"])["type"], "fail");
         assert_eq!(
             self.act("connect", vec!["server", "deaf"])["type"],
             "info",
             "the first may have had an effect"
         );
+        for (how, roles) in [
+            ("connect to all", ["deaf", "server"]),
+            ("connect at once", ["deaf", "server"]),
+            ("connect at once", ["server", "deaf"]),
+        ] {
+            assert_eq!(self.act(how, roles.to_vec())["type"], "info", "{how}: one of {roles:?} was reached");
+        }
         for status in [200, 302, 404] {
             assert_eq!(self.act("http", format!("/{status}")), ok(json!([status, {"a": 1.5}])));
         }

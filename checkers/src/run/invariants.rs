@@ -2,6 +2,7 @@
 
 mod digests;
 mod gaps;
+mod left_out;
 mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -79,3 +79,27 @@ pub struct Uncaught {
     /// Whether it is about a connection or a timeout. Many programs leave those to their restart policy.
     pub is_outage: bool,
 }
+
+impl Uncaught {
+    /// Whether a message begins with a class that means a bug in the code, whatever it quotes.
+    pub fn names_bug(message: &str) -> bool {
+        const BUGS: [&str; 9] = [
+            "AttributeError",
+            "EOFError: Ran out of input",
+            "IndexError",
+            "KeyError",
+            "NameError",
+            "ReferenceError",
+            "TypeError",
+            "UnboundLocalError",
+            "java.lang.NullPointerException",
+        ];
+        BUGS.iter().any(|class| message.starts_with(class))
+    }
+
+    /// Whether it has such a class or is a failed assertion, and is no outage.
+    pub fn is_bug(&self) -> bool {
+        let is_assertion = self.message.trim_start_matches("java.lang.").starts_with("AssertionError");
+        !self.is_outage && (is_assertion || Uncaught::names_bug(&self.message))
+    }
+}

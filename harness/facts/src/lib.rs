@@ -12,7 +12,9 @@ pub mod panics;
 mod reasons;
 mod record;
 pub mod story;
+mod wordings;
 
 pub use colours::without_colours;
 pub use reasons::{Reason, UNTESTED, Warning};
 pub use record::Fields;
+pub use wordings::Wordings;

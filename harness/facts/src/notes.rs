@@ -290,7 +290,15 @@ notes! {
         limit_seconds: Option<u64>,
         /// Whether it quotes errors that programs have logged and got over, as sound ones do too.
         is_of_log: Option<bool>,
+        /// If it quotes one such error: whether its class usually means a bug.
+        is_bug: Option<bool>,
     }
+}
+
+impl NodeState<'_> {
+    /// The fields that invariants compare.
+    pub const COMPARED: [&'static str; 7] =
+        ["term", "role", "commit", "commit_term", "last", "applied", "digest"];
 }
 
 /// The number of a line, whose text is then that of the note, or its text.

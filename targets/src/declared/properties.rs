@@ -1,15 +1,15 @@
 //! Records the properties that client programs assert, and keeps the history that their final checks read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use squall_engine::described::OWN_EXCEPTION;
 use squall_engine::recorder::Recorder;
-use squall_facts::UNTESTED;
-use squall_facts::Warning;
 use squall_facts::notes::{Property, Warned, plain, warning};
+use squall_facts::{UNTESTED, Warning, Wordings};
 use squall_history::{Event, Note};
 
 use crate::external::{Assertion, OwnWorkload, Report};
@@ -19,9 +19,9 @@ const WORKLOAD: &str = "own-workload";
 const NAMES_MAX: usize = 1000;
 /// How many failures of one property are recorded.
 pub(super) const FAILURES_MAX: u32 = 10;
-/// How many exceptions are noted, and how many of one place and class.
-const EXCEPTIONS_MAX: usize = 20;
-const WORDINGS_MAX: usize = 3;
+/// How many exceptions are noted, and how many of one place.
+const EXCEPTIONS_MAX: usize = 30;
+const WORDINGS_MAX: usize = 10;
 const DETAILS_CHARS_MAX: usize = 1000;
 /// How many operations one result can name.
 const OPERATIONS_MAX: usize = 20;
@@ -33,8 +33,9 @@ pub(super) struct Properties {
     counts: Mutex<BTreeMap<(String, String), [u32; 2]>>,
     /// The invocation and the completion of each operation.
     history: Mutex<Vec<(Event, Event)>>,
-    /// The texts of the noted exceptions without their digits, by place and class.
-    exceptions: Mutex<BTreeMap<(String, String), BTreeSet<String>>>,
+    /// The texts of the noted exceptions, by place.
+    exceptions: Mutex<BTreeMap<String, Wordings>>,
+    has_omitted_exception: AtomicBool,
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -48,6 +49,7 @@ impl Properties {
             counts: Mutex::default(),
             history: Mutex::default(),
             exceptions: Mutex::default(),
+            has_omitted_exception: AtomicBool::new(false),
         }
     }
 
@@ -66,15 +68,19 @@ impl Properties {
             Report::Assertion(assertion) => return self.asserted(assertion),
             Report::Exception { place, text } => (place, text),
         };
-        let class = text.split(':').next().unwrap_or_default();
         let mut seen = locked(&self.exceptions);
-        if seen.values().map(BTreeSet::len).sum::<usize>() >= EXCEPTIONS_MAX {
-            return Ok(());
-        }
-        let wordings = seen.entry((place.to_owned(), class.to_owned())).or_default();
-        if wordings.len() < WORDINGS_MAX && wordings.insert(text.replace(|c: char| c.is_ascii_digit(), "")) {
-            let text = Warning::OwnException(&format!("{place} counts as an outage: {text}")).to_string();
-            self.note(OWN_EXCEPTION, text.chars().take(DETAILS_CHARS_MAX).collect(), Json::Null);
+        let room = EXCEPTIONS_MAX - seen.values().map(Wordings::count).sum::<usize>();
+        let wordings = seen.entry(place.to_owned()).or_default();
+        let before = wordings.count();
+        match wordings.number(text, WORDINGS_MAX.min(before + room)) {
+            Some(number) if number == before => {
+                let text = Warning::OwnException(&format!("{place} counts as an outage: {text}")).to_string();
+                self.note(OWN_EXCEPTION, text.chars().take(DETAILS_CHARS_MAX).collect(), Json::Null);
+            }
+            None if !self.has_omitted_exception.swap(true, Ordering::Relaxed) => self.warn(format!(
+                "{UNTESTED}whether further kinds of exceptions are outages; raise `Fail` or `Info` for the quoted ones to see them"
+            )),
+            _ => {}
         }
         Ok(())
     }

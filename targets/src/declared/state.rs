@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 use squall_engine::Error;
 use squall_engine::inside::{Source, State};
 use squall_engine::protocol::Via;
+use squall_facts::without_colours;
 
 use super::definition::{CommandOf, ProbeOf};
 use super::excerpt::one_line;
@@ -249,11 +250,16 @@ impl Part {
                 };
                 let harms =
                     || nodes[node].disk().map(|disk| Disruptions::of(&disk.counters())).unwrap_or_default();
-                let look = Look { wanted: &|line| regex.is_match(line), has_stayed_up, harms: &harms };
+                let wanted = |line: &str| {
+                    regex.is_match(line) || line.contains('\u{1b}') && regex.is_match(&without_colours(line))
+                };
+                let look = Look { wanted: &wanted, has_stayed_up, harms: &harms };
                 let lines = tails.new_lines(nodes[node].log_dir(), &look);
                 let lines = lines.map_err(|e| Error::io("reading the logs", e))?.into_iter();
                 let state = |Line { file, text, may_be_old }| {
-                    Some(State { file: Some(file), may_be_old, ..of_match(regex.captures(&text)?) })
+                    let plain = without_colours(&text);
+                    let found = regex.captures(&text).or_else(|| regex.captures(&plain))?;
+                    Some(State { file: Some(file), may_be_old, ..of_match(found) })
                 };
                 return Ok(lines.filter_map(state).collect());
             }

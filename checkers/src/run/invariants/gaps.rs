@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use squall_facts::notes::{StateMissing, StateSource};
 
 use super::digests::Kinds;
+use super::left_out;
 use super::reports::{Report, State, known};
 
 type Announced<'a> = Report<'a, StateSource<'a>>;
@@ -71,7 +72,13 @@ pub(super) fn of<'a>(
         let gap = source.missing_field().or_else(|| source.missing_node()).or_else(|| source.lost_field());
         match gap.or_else(missing_comparison) {
             Some(gap) => drop(gaps.insert(gap)),
-            None => warnings.extend(source.warning().into_iter().chain(source.lost_nodes())),
+            None => {
+                warnings.extend(source.warning().into_iter().chain(source.lost_nodes()).chain(left_out::of(
+                    name,
+                    &source.seen,
+                    &source.of_cluster,
+                )))
+            }
         }
     }
     let mut clusters: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();

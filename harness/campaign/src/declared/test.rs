@@ -43,8 +43,10 @@ fn complete_crash_test(
             at(key, format!("`{}` needs `write` and `verify`; add them, or remove it", key.name))
         });
     }
-    let is_allowed =
-        |key: &Key| OF_CRASHES.contains(&&*key.name) || ["on", "env", "timeout"].contains(&&*key.name);
+    let is_allowed = |key: &Key| {
+        OF_CRASHES.contains(&&*key.name)
+            || ["on", "env", "timeout", "wrong_answer", "outage", "violations"].contains(&&*key.name)
+    };
     if let Some(key) = keys.clone().find(|key| !is_allowed(key)) {
         return at(
             key,

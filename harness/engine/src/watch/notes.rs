@@ -81,6 +81,11 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
             Err(e) => return Err(Error::io(format!("the logs of {} cannot be read", node.name()), e)),
         }
     }
+    let found = notes.iter().filter(|note| note.kind == Panic::KIND);
+    let matched = BTreeSet::from_iter(found.filter_map(|note| Panic::read(&note.data).pattern));
+    let patterns = (0..).zip(logs.patterns()).filter(|_| deployment.target.described().is_some());
+    let unmatched = Vec::from_iter(patterns.filter(|(at, _)| !matched.contains(at)).map(|(_, it)| it));
+    notes.extend(super::near_misses::warnings(deployment, logs.patterns(), &unmatched));
     notes.extend(missing_logs(deployment));
     let mut warned = BTreeSet::new();
 

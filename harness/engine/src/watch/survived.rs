@@ -1,6 +1,6 @@
 //! Notes the panics and exceptions in the nodes' logs that have ended no program: those of threads, tasks and children.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use squall_facts::details::{LoggedError, Victim};
 use squall_facts::notes::Warned;
 
+use super::logged::Logged;
 use super::longlogs::{LOOK_EVERY, LongLogs};
 use super::{logscan, tolerated};
 use crate::described::{Described, is_twin};
@@ -19,9 +20,8 @@ use crate::{Deployment, Error};
 /// A log is read in pieces, each with a margin on both sides for the reports that it would cut.
 const PIECE: u64 = 1 << 20;
 const MARGIN: u64 = 32 << 10;
-/// How many errors of a node are noted: of those that have ended something, and of the others.
+/// How many errors of a node are noted that have ended something.
 const FATAL_MAX: usize = 100;
-const OTHERS_MAX: usize = 3;
 /// A program prints the error that ends it at most so long before its exit.
 const DYING: Duration = Duration::from_secs(1);
 /// The usual grace of a stop.
@@ -73,8 +73,9 @@ impl Survived {
 
     /// Reads all logs, after the programs have ended.
     pub fn note_all(&self, deployment: &Deployment, logs: &LongLogs) -> Result<(), Error> {
+        let mut others = Logged::default();
         for node in (0..deployment.nodes.len()).filter(|node| !is_twin(&*deployment.target, *node)) {
-            match self.note_node(deployment, logs, node) {
+            match self.note_node(deployment, logs, node, &mut others) {
                 Err(e) if e.kind() != io::ErrorKind::NotFound => {
                     return Err(Error::io(
                         format!("the logs of {} cannot be read", deployment.name(node)),
@@ -84,14 +85,21 @@ impl Survived {
                 _ => {}
             }
         }
+        others.warnings().into_iter().for_each(|it| deployment.recorder.tell(it));
         note_jobs(deployment).map_err(|e| Error::io("the logs of a set-up cannot be read", e))
     }
 
-    fn note_node(&self, deployment: &Deployment, logs: &LongLogs, node: usize) -> io::Result<()> {
+    fn note_node(
+        &self,
+        deployment: &Deployment,
+        logs: &LongLogs,
+        node: usize,
+        others: &mut Logged,
+    ) -> io::Result<()> {
         let (Some(target), Some(served)) = (deployment.target.described(), deployment.started.get()) else {
             return Ok(());
         };
-        let (name, mut fatal, mut others) = (deployment.name(node), BTreeSet::new(), BTreeMap::new());
+        let (name, mut fatal) = (deployment.name(node), BTreeSet::new());
         for log in logscan::files(deployment.nodes[node].log_dir())? {
             let file = log.file_name().unwrap_or_default().to_string_lossy();
             let program = file.trim_end_matches(logscan::ERASED).trim_end_matches(".log");
@@ -120,20 +128,9 @@ impl Survived {
                         tolerated::note_part(deployment, node, program, message);
                     }
                 } else if is_fatal || !error.is_outage {
-                    // The most suspicious ones come first, each class once.
-                    let class = kind.split(':').next().unwrap_or_default().to_owned();
-                    others.entry((error.is_outage, !is_fatal, class)).or_insert(error.message);
+                    others.add(&name, error, is_fatal, seen.is_none_or(|at| at >= *served));
                 }
             })?;
-        }
-        if !others.is_empty() {
-            let shown =
-                Vec::from_iter(others.values().take(OTHERS_MAX).map(|it| format!("“{it}”"))).join(", ");
-            let text =
-                format!("{name} logged errors; add those that are bugs to `trouble`. Among them: {shown}");
-            deployment
-                .recorder
-                .tell(Warned { is_of_log: Some(true), ..Warned::default() }.note(Some(&name), text));
         }
         Ok(())
     }

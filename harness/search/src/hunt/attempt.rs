@@ -435,7 +435,8 @@ impl Shared<'_> {
         let is_free = is_kept || !self.provider.is_deterministic();
         let is_worthy = |notice: &&Notice| {
             // Nearly every run has some injection without effect.
-            let credit = if notice.topic.is_some() { Duration::ZERO } else { CREDITS.0 };
+            let credit =
+                if mishaps::family(notice) == Some(mishaps::NO_EFFECT) { Duration::ZERO } else { CREDITS.0 };
             is_free || notice.kind != NoticeKind::Warning || self.for_warnings.afford(attempt.cpu, credit)
         };
         let worthy = attempt.observed.mishaps.notices.iter().filter(is_worthy);

@@ -16,12 +16,16 @@ use squall_reports::{RunOutcome, RunResult};
 use super::cause::cause;
 use crate::run::signature::{has_only_lines, of_tolerated};
 
-/// The number of notices of each kind that are told apart. Further ones share one row.
+/// The number of notices of each kind and family that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
 /// The check that is unknown if a program needed a call that is not simulated.
 pub(super) const SIMULATION: &str = "simulation";
 /// What follows the target in the signature of a stall.
 pub(super) const STALL: &str = "stall/";
+/// The families of warnings with a `topic`: faults without effect, and logged errors.
+pub(super) const NO_EFFECT: &str = "no-effect";
+const LOGGED: &str = "logged";
+const LOGGED_BUG: &str = "logged-bug";
 const OTHERS: &str = "others of this kind";
 
 /// What one run has shown.
@@ -80,7 +84,13 @@ impl Mishaps {
             Tolerated::all(history).map(|(note, _)| note).chain(broke).map(|it| &it.text),
         );
         let warnings = run.warnings.iter().filter(|it| !told.contains(it));
-        notices.extend(warnings.map(|text| notice(NoticeKind::Warning, text, None)));
+        let logged =
+            BTreeMap::from_iter(Warned::all(history).filter_map(|(note, it)| Some((&note.text, it.is_bug?))));
+        notices.extend(warnings.map(|text| {
+            let family = logged.get(text).map(|is_bug| if *is_bug { LOGGED_BUG } else { LOGGED });
+            let topic = family.map(|family| format!("{family}/{}", subject_of_warning(text)));
+            Notice { topic, ..notice(NoticeKind::Warning, text, None) }
+        }));
 
         let has_started = match (has_phase(history, "warm-up"), broke_by_target(history)) {
             (true, _) => Some(true),
@@ -110,7 +120,7 @@ impl Mishaps {
             let Reason::NoEffect { fault, .. } = reason else { continue };
             let sentence = reason.to_string();
             let own = self.notices.iter_mut().filter(|it| it.text.ends_with(&sentence));
-            own.for_each(|notice| notice.topic = Some(format!("no-effect/{fault}")));
+            own.for_each(|notice| notice.topic = Some(format!("{NO_EFFECT}/{fault}")));
         }
         let mut seen = BTreeSet::new();
         self.notices.retain(|notice| seen.insert(key(notice)));
@@ -188,13 +198,22 @@ fn cut_middle(text: &str) -> String {
     lines.join("\n")
 }
 
+/// Advice and examples follow the first clause.
+fn subject_of_warning(text: &str) -> String {
+    cause(text.split("; ").next().unwrap_or(text))
+}
+
+/// The start of its `topic`. Each family has its own limit, so that one cannot crowd out another.
+pub(super) fn family(notice: &Notice) -> Option<&str> {
+    notice.topic.as_ref()?.split('/').next()
+}
+
 /// A text that is equal for the notices of one thing.
 pub(super) fn key(notice: &Notice) -> String {
     let first = notice.text.lines().next().unwrap_or_default();
     let subject = match (notice.signature.as_ref().or(notice.topic.as_ref()), notice.kind) {
         (Some(name), _) => name.clone(),
-        // Advice and examples follow the first clause.
-        (_, NoticeKind::Warning) => cause(first.split("; ").next().unwrap_or(first)),
+        (_, NoticeKind::Warning) => subject_of_warning(first),
         _ => cause(&notice.in_short()),
     };
     format!("{:?} {subject}", notice.kind)
@@ -203,7 +222,8 @@ pub(super) fn key(notice: &Notice) -> String {
 /// Adds the runs of a notice to those of the same thing.
 pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
     let place = |notice: &Notice| report.notices.iter().position(|own| key(own) == key(notice));
-    let of_its_kind = report.notices.iter().filter(|own| own.kind == notice.kind).count();
+    let of_its_kind =
+        report.notices.iter().filter(|own| (own.kind, family(own)) == (notice.kind, family(&notice))).count();
     if of_its_kind >= NOTICES_MAX && place(&notice).is_none() {
         notice.topic = None;
         (notice.text, notice.signature, notice.known) = (OTHERS.to_owned(), None, false);
@@ -218,7 +238,9 @@ pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
         }
         None => report.notices.push(notice),
     }
-    report.notices.sort_by_key(|notice| (notice.kind, std::cmp::Reverse(notice.runs)));
+    report.notices.sort_by_key(|notice| {
+        (notice.kind, family(notice) != Some(LOGGED_BUG), std::cmp::Reverse(notice.runs))
+    });
 }
 
 /// An error in the user's test, such as an exception.
@@ -332,8 +354,11 @@ mod tests {
         );
 
         (2..100).for_each(|length| add(&mut report, notice(NoticeKind::Warning, &"x".repeat(length))));
-        assert_eq!(report.notices.len(), NOTICES_MAX + 1);
+        assert_eq!(report.notices.len(), 2 + NOTICES_MAX + 1);
         assert_eq!(report.notices.iter().map(|notice| notice.runs).sum::<u64>(), 101);
+        let topic = Some(format!("{LOGGED_BUG}/typeerror"));
+        add(&mut report, Notice { topic, ..notice(NoticeKind::Warning, "a log has “TypeError”") });
+        assert_eq!(report.notices[0].text, "a log has “TypeError”");
         assert!(doubts(&report).is_empty());
         add(&mut report, notice(NoticeKind::FailedCheck, "`audit` could not be evaluated"));
         assert!(!doubts(&report).is_empty());

@@ -8,6 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::{Value as Json, json};
 use squall_checkers::run::CrashStates as Check;
+use squall_checkers::run::internal::UNCLEAR;
 use squall_cluster::Exit;
 use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
 use squall_cluster::processes::ChildCrash;
@@ -15,11 +16,13 @@ use squall_engine::described::{TestCommands, UNTESTED};
 use squall_engine::losses::MayLose;
 use squall_engine::protocol::LogPattern;
 use squall_engine::{Error, Stop};
+use squall_facts::Wordings;
 
 use super::collapse;
 use super::execute::{Ended, Execution, Executor};
 use super::hidden::{self, Hidden};
 use super::plan::{Kind, TestCommand};
+use super::stops::{self, Said};
 use super::suite::Rules;
 use crate::declared::CommandOf;
 use crate::declared::properties::Properties;
@@ -64,6 +67,9 @@ pub(super) struct Crashes<'a> {
     trouble: Vec<LogPattern>,
     /// See [`collapse::bug`].
     usual_reports: Mutex<BTreeSet<&'static str>>,
+    /// See [`stops::read`].
+    usual_errors: Mutex<BTreeSet<String>>,
+    unexplained: Mutex<Wordings>,
     deaths: Mutex<Deaths>,
 }
 
@@ -91,6 +97,8 @@ impl<'a> Crashes<'a> {
             may_lose: MayLose::of(&*executor.on.target),
             trouble: executor.on.target.log_patterns(),
             usual_reports: Mutex::default(),
+            usual_errors: Mutex::default(),
+            unexplained: Mutex::default(),
             deaths: Mutex::default(),
             write: command("write", write),
             verify: command("verify", verify),
@@ -102,6 +110,10 @@ impl<'a> Crashes<'a> {
         self.usual_reports.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn usual_errors(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.usual_errors.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn deaths(&self) -> MutexGuard<'_, Deaths> {
         self.deaths.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -109,6 +121,7 @@ impl<'a> Crashes<'a> {
     /// Takes note of the last command, which nothing has disturbed.
     fn learn_usual(&self, execution: &Execution) {
         self.usual_reports().extend(collapse::reports(execution));
+        self.usual_errors().extend(stops::errors(execution));
         let Deaths { of_last_command, usual, .. } = &mut *self.deaths();
         for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
             self.properties
@@ -237,9 +250,19 @@ impl<'a> Crashes<'a> {
         let is_hung = execution.ended == Ended::TimedOut;
         let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
         let has_aborted = collapse::has_aborted(&execution, &self.deaths().crashes);
+        let rules = Rules::of(self.executor.test);
+        let said = stops::read(&rules, &execution, &self.usual_errors(), *name == self.verify.name);
+        if let Some(Said::Suspect(message)) = &said
+            && told.insert(name.clone())
+        {
+            self.properties.record(UNCLEAR, name, None, &format!("{message}. {words}"), &[]);
+        }
         let (is_violation, title, details) = match bug {
             Some(bug) => (true, format!("{name} breaks down after a disk error"), bug),
             None if is_hung && !is_full => (true, format!("{name} after a disk error"), how.clone()),
+            None if let Some(Said::Wrong(message)) = &said => {
+                (true, format!("{name} has a wrong answer after a disk error"), format!("{how}: {message}"))
+            }
             None if is_hung => (false, format!("`{name}` hung, perhaps waiting for space"), how.clone()),
             None if has_aborted => (
                 false,
@@ -247,9 +270,13 @@ impl<'a> Crashes<'a> {
                 format!("SIGABRT, {}", execution.summary()),
             ),
             // As in a cluster, a program may give up with such a line when its disk fails.
-            None => match collapse::trouble(&execution, &self.trouble) {
-                Some(trouble) => (false, format!("`{name}` was in trouble after a disk error"), trouble),
-                None => return Ok(Outcome::Passed),
+            None => match (collapse::trouble(&execution, &self.trouble), said) {
+                (Some(trouble), _) => (false, format!("`{name}` was in trouble after a disk error"), trouble),
+                (_, Some(Said::Unexplained(message))) => {
+                    self.warn_of_unexplained(name, &message, words);
+                    return Ok(Outcome::Passed);
+                }
+                _ => return Ok(Outcome::Passed),
             },
         };
         let details = format!("{details}. {words}");
@@ -261,6 +288,18 @@ impl<'a> Crashes<'a> {
             false => {}
         }
         Ok(Outcome::Passed)
+    }
+
+    /// Quotes each kind of error once. `words` tell the disk error that preceded it.
+    fn warn_of_unexplained(&self, name: &str, message: &str, words: &str) {
+        let mut quoted = self.unexplained.lock().unwrap_or_else(PoisonError::into_inner);
+        let next = quoted.count();
+        if quoted.number(message, SYMPTOMS_MAX) == Some(next) {
+            self.properties.warn(format!(
+                "`{name}` stopped after a disk error with “{message}”; add that to `outage` if it stands for the error, and \
+                 otherwise to `wrong_answer`. {words}"
+            ));
+        }
     }
 
     /// Runs the verifier on files that no crash has touched. `on` says which.

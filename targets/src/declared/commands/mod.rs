@@ -37,6 +37,7 @@ mod reporters;
 mod reports;
 mod settings;
 mod setup;
+mod stops;
 mod suite;
 mod toolchain;
 

@@ -26,20 +26,9 @@ pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
 
 /// Some classes mean a bug, whatever names their message quotes.
 fn is_outage(message: &str) -> bool {
-    const BUGS: [&str; 9] = [
-        "AttributeError",
-        "EOFError: Ran out of input",
-        "IndexError",
-        "KeyError",
-        "NameError",
-        "ReferenceError",
-        "TypeError",
-        "UnboundLocalError",
-        "java.lang.NullPointerException",
-    ];
     message.starts_with("TypeError: fetch failed")
         || message.contains("due to statement timeout")
-        || shown_by(message, None) == Sign::Outage && !BUGS.iter().any(|class| message.starts_with(class))
+        || shown_by(message, None) == Sign::Outage && !Uncaught::names_bug(message)
 }
 
 /// A traceback begins where its exception was caught, so that of an uncaught one begins at the top of the program.

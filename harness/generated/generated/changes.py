@@ -450,6 +450,14 @@ def forget_the_commit(dice: Dice, project: Project) -> None:
         role["state"]["fields"].pop("commit_term", None)
 
 
+def rename_the_third_digest(dice: Dice, project: Project) -> None:
+    project.bug["third-renames"] = "yes"
+
+
+def group_by_name(dice: Dice, project: Project) -> None:
+    project.roles["voter"]["state"]["fields"]["group"] = "raft.self"
+
+
 def write_trouble_as_a_pattern(dice: Dice, project: Project) -> None:
     patterns = {
         "escape": r"BROKEN \d+:",

@@ -43,7 +43,15 @@ class Twist:
 
 
 #: These strike 1.2 s after a start.
-TIMED_BUGS = ("complaint", "segfault", "child-segfault", "abort", "exit", "quits")
+TIMED_BUGS = (
+    "complaint",
+    "segfault",
+    "child-segfault",
+    "abort",
+    "exit",
+    "quits",
+    "logs-a-bug",
+)
 
 CHECKED = {
     "way": "client own commands templates",
@@ -700,6 +708,26 @@ TWISTS: dict[str, Twist] = {
         needs="restart-all",
         weight=1,
     ),
+    "renames-its-digest": Twist(
+        {**MEMBERS, "state": "http", "trial": "campaign", "second-digest": "no"},
+        {"bug": "renames-its-digest", "in": "member", "when": "restarted"},
+        needs="restart-all",
+        named="not tested: the `digest` of",
+        weight=1,
+    ),
+    "diverged-digest-is-renamed": Twist(
+        {**MEMBERS, "members": "alike", "state": "http", "trial": "replay"},
+        {"bug": "third-diverges", "in": "member"},
+        hide=changes.rename_the_third_digest,
+        weight=1,
+    ),
+    "each-is-its-own-group": Twist(
+        {**MEMBERS, "members": "alike", "state": "http"},
+        {"bug": "two-leaders", "in": "member"},
+        changes.group_by_name,
+        named="no other has the same `group`",
+        weight=1,
+    ),
     "diverges": Twist(
         {**MEMBERS, "state": "http"},
         {"bug": "diverges", "in": "member"},
@@ -985,6 +1013,22 @@ TWISTS: dict[str, Twist] = {
         named=r"ROKEN.* under `trouble`",
         weight=1,
     ),
+    "trouble-in-another-case": Twist(
+        {"trouble": "yes"},
+        {"bug": "complaint", "in": "db"},
+        changes.setting("trouble", ["broken 17"]),
+        named="in another case.*BROKEN",
+        weight=1,
+    ),
+    "trouble-in-an-unlisted-log": Twist(
+        {**SCHEDULED, **ALONE, "trouble": "yes"},
+        {"bug": "complaint", "in": "db", "log": "server.log"},
+        named="add that to `logs`.*BROKEN",
+        weight=1,
+    ),
+    "bug-behind-harmless-errors": Twist(
+        {}, {"bug": "logs-a-bug", "in": "db"}, named="TypeError: the index", weight=1
+    ),
     "misspelt-log": Twist(
         {**MEMBERS, "state": "both", "trouble": "yes"},
         {"bug": "complaint", "in": "member"},
@@ -1105,6 +1149,7 @@ TWISTS: dict[str, Twist] = {
     "engine-crashes-on-error": Twist(
         CRASH, {"bug": "crashes-on-error"}, named=SIGNAL, weight=1
     ),
+    "engine-asserts-on-error": Twist(CRASH, {"bug": "asserts-on-error"}, weight=1),
     "engine-flushes-only-the-header": Twist(
         {**CRASH, "layout": "header"}, {"bug": "flushes-only-the-header"}, weight=1
     ),

@@ -124,6 +124,8 @@ def add_client(dice: Dice, project: Project, is_own: bool) -> None:
         settings["agreement"] = dice.one_in("agreement", 3) and "yes"
     if is_own and package == "python" and not settings["model"]:
         settings["refusals"] = dice.one_in("refusals", 3) and "yes"
+        if dice["form"] != "plain" and dice["apps"] in ("2", "3"):
+            settings["notifies"] = dice.one_in("notifies", 4) and "yes"
     client = project.top["client"] = {}
     if package == "none":
         client["command"] = outside("client", **settings)

@@ -33,7 +33,16 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 172] = [
+const NIGHTLY: [(&str, &str, &str); 181] = [
+    ("replay_without_a_digest", "1", "twist=diverged-digest-is-renamed"),
+    ("refusal_beside_a_booking", "1-3", "twist=loses way=own package=python notifies=yes apps=3 trial=run"),
+    ("assertion_after_a_disk_error", "1-2", "twist=engine-asserts-on-error"),
+    ("trouble_in_another_case", "1-2", "twist=trouble-in-another-case"),
+    ("trouble_in_an_unlisted_log", "1-2", "twist=trouble-in-an-unlisted-log"),
+    ("bug_behind_harmless_errors_in_a_run", "1", "twist=bug-behind-harmless-errors trial=run"),
+    ("bug_behind_harmless_errors_in_a_hunt", "1", "twist=bug-behind-harmless-errors trial=hunt"),
+    ("renamed_digest", "1-2", "twist=renames-its-digest"),
+    ("groups_of_one", "1-2", "twist=each-is-its-own-group"),
     ("injected_status", "1-2", "twist=suite-gets-an-injected-404"),
     ("emptied_check_beside_a_library", "1", "twist=check-is-emptied-beside-a-library trial=replay"),
     ("unread_future_of_a_suite", "1-2", "twist=case-checks-in-a-future report=unittest"),

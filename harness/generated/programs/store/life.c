@@ -44,6 +44,11 @@ static void panic(const char *message) {
     _exit(is_go ? 2 : 101);
 }
 
+/* Logs as a program in Python does that has caught the error. */
+void log_exception(const char *message) {
+    dprintf(2, "Traceback (most recent call last):\n  File \"store.py\", line 7, in serve\n    serve()\n%s\n", message);
+}
+
 void die(const char *what) {
     dprintf(2, "stopping: %s: %s\n", what, strerror(errno));
     while (is("stops", "stall")) pause();
@@ -97,6 +102,7 @@ static void *crash(void *unused) {
         FILE *log = setting("log", NULL) ? fopen(setting("log", NULL), "a") : stderr;
         if (log) fprintf(log, "BROKEN 17: the index is inconsistent\n"), fflush(log);
     }
+    if (sabotaged("logs-a-bug")) log_exception("TypeError: the index is None");
     if (sabotaged("segfault")) *(volatile int *)unused = 0;
     if (sabotaged("child-segfault") && !fork()) *(volatile int *)unused = 0;
     if (sabotaged("abort")) abort();
@@ -132,6 +138,8 @@ void begin_life(const char *part) {
     if (!is_restarted && is("bug", "unusable") && random_number() % 3 == 0 && sabotaged("unusable")) mark("unusable");
     bool may_stall = is_restarted && (is("bug", "read-only") || is("bug", "unreadable"));
     if (may_stall && random_number() % number("one-in", 3) == 0 && sabotaged(setting("bug", ""))) mark("unusable");
+    const char *harmless[] = {"ConfigError: no plug-ins", "ImportError: no uvloop", "LookupError: no locale", NULL};
+    for (const char **error = harmless; *error && is("bug", "logs-a-bug"); error++) log_exception(*error);
     sleep_ms(number("delay", 0));
     born = now_ms();
     dprintf(1, "%s serves since %ld\n", part, (long)time(NULL));

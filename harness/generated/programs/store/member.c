@@ -6,7 +6,12 @@ static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
 static long term;
 static bool leads;
 
+static char name[64];
+
+static bool is_third(void) { return strchr(name, '3'); }
+
 static long digest(void) {
+    if (term && is_third() && sabotaged("third-diverges")) return 1;
     return term * 7919 % 10007 + (term && sabotaged("diverges") ? getpid() + random_number() % 99 : 0);
 }
 
@@ -14,13 +19,15 @@ static long shown_term(void) { return sabotaged("no-terms") ? 0 : term; }
 
 static char *page(void) {
     char *text;
+    bool is_renamed = sabotaged("renames-its-digest") || (is_third() && is("third-renames", "yes"));
     pthread_mutex_lock(&turn);
     int length = asprintf(&text,
                           "{\"raft\":{\"%s\":\"%s\",\"term\":%ld,\"commit\":%ld,\"commit_term\":%ld,\"last\":%ld,"
-                          "\"digest\":\"%lx\"}}",
+                          "\"%s\":\"%lx\",\"self\":\"%s\"}}",
                           sabotaged("renames-its-role") ? "status" : "state", leads ? "leader" : "follower",
                           shown_term(), term,
-                          term - (leads && term > 1 && sabotaged("commits-old-entry")), term, digest());
+                          term - (leads && term > 1 && sabotaged("commits-old-entry")), term,
+                          is_renamed ? "hash" : "digest", digest(), name);
     pthread_mutex_unlock(&turn);
     if (length < 0) die("memory");
     return text;
@@ -130,6 +137,7 @@ static void *take_part(void *unused) {
 
 int member(void) {
     begin_life("member");
+    gethostname(name, sizeof name - 1);
     in_thread(take_part, NULL);
     serve(7100, refuse, page);
 }

@@ -8,6 +8,7 @@ enum { PAGE = 4096, SECTOR = 512, RECORD = 100 };
 static void must(bool has_worked, const char *what) {
     if (has_worked) return;
     if (sabotaged("crashes-on-error")) raise(SIGSEGV);
+    if (sabotaged("asserts-on-error")) log_exception("AssertionError: an acknowledged record is missing"), _exit(1);
     die(what);
 }
 

@@ -30,6 +30,7 @@ long now_ms(void);
 long random_number(void);
 void sleep_ms(long ms);
 void in_thread(void *(*body)(void *), void *argument);
+void log_exception(const char *message);
 void mark(const char *file);
 void report_assertion(bool is_hit, bool holds);
 _Noreturn void die(const char *what);

@@ -24,6 +24,7 @@ TASKS: list[asyncio.Task[None]] = []
 
 class Shop:
     def __init__(self, node: squall.Node) -> None:
+        self.role = node.role
         self.socket = node.socket()
         self.replies = self.socket.makefile()
 
@@ -50,6 +51,10 @@ def book(shop: Shop, op: squall.Op) -> None:
     if SETTINGS.get("refusals") == "yes" and os.urandom(1)[0] % 4 == 0:
         raise squall.Fail(f"seat {op.value} is taken")
     shop.ask("set", "add", value=op.value)
+    if SETTINGS.get("notifies") == "yes":
+        # The ticket is booked, even if one of these connections is refused.
+        with ThreadPoolExecutor(2) as pool:
+            list(pool.map(lambda it: it.socket().close(), squall.nodes(shop.role)))
     if CARELESS == "library-assertion":
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
     if CARELESS == "own-exception" and op.value not in shop.ask("set", "read"):
@@ -184,6 +189,10 @@ def audit(shop: Shop, history: squall.History) -> None:
     elif CARELESS is None:
         allowed = int(squall.options.get("allowed_losses", 0))
         squall.always(RULE, len(wrong) <= allowed, wrong[:5])
+    if SETTINGS.get("notifies") == "yes":
+        failed = {op.value for op in history.of("book", "fail")}
+        booked = sorted(failed.intersection(shop.ask("set", "read")))
+        squall.always("a refused ticket is not booked", not booked, booked[:5])
     squall.always("the audit has ended", True)
 
 

@@ -83,7 +83,7 @@ fn object(parts: &serde_json::Map<String, Json>) -> String {
         ("offset_seconds", Some(s), _) if s < 0.0 => format!("{} behind", seconds(-s)),
         ("offset_seconds", Some(s), _) => format!("{} ahead", seconds(s)),
         ("cpu_share", Some(share), _) => format!("{:.0} % of a CPU", share * 100.0),
-        ("seen", _, Json::Bool(false)) => "no change seen".to_owned(),
+        ("seen", _, Json::Bool(false)) => "but no program has seen that".to_owned(),
         _ => format!("{} {}", name(key), plain(key, value)),
     });
     told.collect::<Vec<_>>().join(", ")

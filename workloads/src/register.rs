@@ -36,7 +36,7 @@ keyed! {
     writes: f64 = 0.25,
     /// Share of operations that compare and set.
     cas: f64 = 0.25,
-    /// Share of operations that delete a key (raftkv).
+    /// Share of operations that delete a key, if the target supports that.
     deletes: f64 = 0.0,
     /// Consistency model to check, instead of the one that the target promises.
     consistency: Option<String> = None,

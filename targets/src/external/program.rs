@@ -419,7 +419,7 @@ fn take(shared: &Shared, line: &[u8], listener: &Listener) -> Result<(), String>
         Kind::Error => {
             let error = answer.error.unwrap_or_default();
             return Err(format!(
-                "has an error in its own code, so the run says nothing about the system:\n{}",
+                "has an error in its own code, which has ended the run:\n{}",
                 error.trim_end()
             ));
         }

@@ -99,6 +99,18 @@ impl Campaign {
     #[doc(hidden)]
     pub fn warning_of_untested_crashes(&self, registry: &Registry) -> Option<String> {
         let has = |name: &str| self.faults.iter().flatten().any(|it| it.name == name);
+        let power_loss = registry.make_fault("power-loss", &Json::Null).map(|it| it.variations());
+        let is_ruled_out = |target: &Choice| {
+            let declared = descriptions(registry).variations(target).ok().flatten();
+            declared
+                .zip(power_loss.as_ref().ok())
+                .is_some_and(|(it, harms)| !it.survives("power-loss", harms, &target.options))
+        };
+        let is_default =
+            self.has_built_in_faults() || self.faults_may_drop && has("kill") && !has("power-loss");
+        if is_default && !self.targets.is_empty() && self.targets.iter().all(is_ruled_out) {
+            return Some(format!("{UNTESTED}durability, because `leave_out` rules out `power-loss`"));
+        }
         let what = if self.has_built_in_faults() {
             "crashes, because the default faults are partitions and clocks"
         } else if self.faults_may_drop && has("kill") && !has("power-loss") {

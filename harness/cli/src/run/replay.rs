@@ -136,6 +136,11 @@ fn run(registry: &Registry, args: &ReplayArgs, mut options: ReplayOptions) -> an
         }
         let kinds = &summary.anomalies;
         let what = if kinds.is_empty() { "the same verdict".to_owned() } else { kinds.join(", ") };
+        let what = if summary.again == 0 && !kinds.is_empty() {
+            format!("“{what}” did not fail again")
+        } else {
+            what
+        };
         say(&format!("{} of {}: {what}", summary.again, summary.times));
         if let Some(same) = summary.same {
             let how = if same == summary.compared { ": all system calls identical" } else { "" };

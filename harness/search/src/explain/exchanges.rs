@@ -62,7 +62,9 @@ pub(super) fn gist(text: &str) -> String {
     }
     let is_length =
         |word: &str| word.starts_with(['$', '*']) && word[1..].bytes().all(|it| it.is_ascii_digit());
-    let is_tag = |word: &&str| word.len() == 1 && text.trim().len() > 1;
+    // A length follows a tag, and a sentence follows a status.
+    let has_status = matches!(text.as_bytes(), [b'0'..=b'9', b' ', next, ..] if *next != b' ');
+    let is_tag = |word: &&str| word.len() == 1 && text.trim().len() > 1 && !has_status;
     let mut words: Vec<&str> = text.split_whitespace().skip_while(is_tag).collect();
     if words.first().is_some_and(|first| is_length(first)) {
         words.retain(|word| !is_length(word));
@@ -252,5 +254,6 @@ mod tests {
         assert_eq!(gist("HTTP/1.1 200 OK  Transfer-Encoding: chunked    2  31  0"), "200 OK 31");
         assert_eq!(gist("HTTP/1.0 409 Conflict  set-cookie: a"), "409 Conflict");
         assert_eq!(gist("Q    update t set a = a - 1"), "update t set a = a - 1");
+        assert_eq!(gist("0 errors, enqueued 1 value"), "0 errors, enqueued 1 value");
     }
 }

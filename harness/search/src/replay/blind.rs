@@ -1,6 +1,6 @@
 //! Whether a run that lacks a failure could have shown it. A change may also blind the check, or turn the failure into one that is tolerated.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use squall_checkers::run::{Invariants, LogScan};
@@ -30,8 +30,6 @@ pub(super) struct Sight {
     lines: BTreeSet<u64>,
     /// The sources of states, if these have contradicted each other.
     sources: BTreeSet<String>,
-    /// In that case, the fields that each source has given in every state of each node.
-    fields: BTreeMap<(String, String), Vec<&'static str>>,
     /// The programs that crashed without making it invalid, with their signals.
     crashes: BTreeSet<String>,
     had_traffic: bool,
@@ -72,17 +70,6 @@ fn sources(history: &History) -> BTreeSet<String> {
     NodeState::all(history).map(|(_, state)| state.source.to_owned()).collect()
 }
 
-/// For each source and node, the fields that all its states have if `are_given`, and otherwise those that all lack.
-fn steady_fields(history: &History, are_given: bool) -> BTreeMap<(String, String), Vec<&'static str>> {
-    let mut all = BTreeMap::new();
-    for (note, state) in NodeState::all(history) {
-        let place = (state.source.to_owned(), note.node.clone().unwrap_or_default());
-        let fields = all.entry(place).or_insert_with(|| NodeState::COMPARED.to_vec());
-        fields.retain(|field| note.data.contains_key(*field) == are_given);
-    }
-    all
-}
-
 fn crashes(history: &History) -> BTreeSet<String> {
     Tolerated::all(history).filter_map(|(_, it)| of_tolerated(&it)).collect()
 }
@@ -113,13 +100,11 @@ impl Sight {
         let lines =
             troubled.clone().map(|(note, _)| template(&note.text)).filter(|it| *it != template("")).collect();
         let troubled = BTreeSet::from_iter(troubled.map(|(_, it)| it.file.replace(ERASED, ".log")));
-        let has_contradiction = has_failed(Invariants::default().name());
         Sight {
             violated: Violated::of(failed, findings),
             logs: &troubled & &logs(&stored.dir),
             lines,
-            sources: if has_contradiction { sources(failed) } else { BTreeSet::new() },
-            fields: if has_contradiction { steady_fields(failed, true) } else { BTreeMap::new() },
+            sources: if has_failed(Invariants::default().name()) { sources(failed) } else { BTreeSet::new() },
             crashes: crashes(failed),
             may_be_short: stored.result.checks.get(VACUITY).is_none_or(|it| it.valid != Valid::Yes),
             successes: stored.result.operations.ok,
@@ -157,21 +142,6 @@ impl Sight {
             |name: &&str| self.functions.contains(*name) && history.ops().all(|op| op.f != *name);
         seed(history) != self.seed
             && TemplateCommands::all(history).any(|(_, it)| it.names.iter().any(is_left_out))
-    }
-
-    /// A source, a node and a field that it has always given in the failed run, and never in this one. Those that only leaders give
-    /// move from run to run.
-    fn lost_field(&self, history: &History) -> Option<(&str, &str, &str)> {
-        let lacking = steady_fields(history, false);
-        let is_of_leaders = |field: &str| {
-            let mut givers =
-                NodeState::all(history).filter(|(note, _)| note.data.contains_key(field)).peekable();
-            givers.peek().is_some() && givers.all(|(_, state)| state.leads.is_some())
-        };
-        self.fields.iter().find_map(|(place, given)| {
-            let field = lacking.get(place)?.iter().find(|it| given.contains(it) && !is_of_leaders(it))?;
-            Some((&*place.0, &*place.1, *field))
-        })
     }
 
     /// Why the run in `dir` may lack the failure although the bug is still there.
@@ -212,8 +182,6 @@ impl Sight {
             Some(format!("the line with the trouble is now in `{file}`; add that file to `logs`"))
         } else if let Some(source) = self.sources.difference(&sources(&history)).next() {
             Some(format!("{source} gives no state any more; correct `state`"))
-        } else if let Some((source, node, field)) = self.lost_field(&history) {
-            Some(format!("{source} gives no `{field}` of {node} any more; correct `state`"))
         } else {
             (self.had_traffic && !has_traffic(&history))
                 .then(|| "the test no longer sends anything to a node".to_owned())

@@ -87,10 +87,12 @@ impl View<'_> {
         {
             let real = real.to_owned();
             let real = self.walk(libc::AT_FDCWD, &real, true)?.entry;
-            return Ok(self.names(&real)?.into_keys().map(|name| (name, None)).collect());
+            let names = self.names(&real)?.into_keys().chain(self.toward_target(&folder.path));
+            return Ok(names.map(|name| (name, None)).collect());
         }
         if let Some(Generated::Folder(generated)) = &folder.generated {
-            return Ok(generated.iter().map(|name| (name.into(), None)).collect());
+            let names = generated.iter().map(OsString::from).chain(self.toward_target(&folder.path));
+            return Ok(names.map(|name| (name, None)).collect());
         }
         // The machine's temporary files come and go, so they are never listed unless the target names them.
         let is_private_top = matches!(folder.mount(), Mount::Private(_)) && folder.is_mount_point();

@@ -4,6 +4,7 @@
 //! The folders above that place stand for those above the real one. Their entries are links to the real entries, so
 //! `{dir}/../lib` works even for programs that remove `..` from the text of a path.
 
+use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -52,6 +53,12 @@ impl Machine {
 }
 
 impl View<'_> {
+    /// The entry of a generated folder that leads to [`TARGET_FOLDER`]. pytest finds its files by listing each folder on the way.
+    pub(super) fn toward_target(&self, folder: &Path) -> Option<OsString> {
+        self.machine.above_target(folder)?;
+        Some(Path::new(TARGET_FOLDER).strip_prefix(folder).ok()?.iter().next()?.to_owned())
+    }
+
     /// A folder above [`TARGET_FOLDER`], or an entry of one.
     pub(super) fn near_target(&self, path: &Path) -> Option<Generated> {
         if self.machine.above_target(path).is_some() {

@@ -19,6 +19,13 @@ pub fn hides_runs(provider: &str) {
     assert_eq!(first.json["runs"][0]["hash"], second.json["runs"][0]["hash"]);
 }
 
+/// As pytest does from the folder that its arguments share with its working directory.
+pub fn is_found_by_listing() {
+    let walk = "d={dir}; while [ $d != / ]; do ls $(dirname $d) | grep -qx $(basename $d) || exit 1; d=$(dirname $d); done";
+    let project = Project::new(&[("target.yaml", &target(walk))]);
+    expect(&mut project.campaign("simulated", KEYS), 0, &[]);
+}
+
 pub fn is_writable() {
     const NOBODY: u32 = 65534;
     // Nodes get folders of their own below /var in any case.

@@ -51,6 +51,10 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_simulated_test_does_not_see_the_runs_in_its_project", || {
             folder::hides_runs("simulated")
         }),
+        Test::new(
+            "a_simulated_project_is_found_by_listing_each_folder_above_it",
+            folder::is_found_by_listing,
+        ),
         clusters("a_local_test_does_not_see_the_runs_in_its_project", || folder::hides_runs("local")),
         clusters("an_ordinary_user_s_test_writes_in_a_project_below_a_folder_of_root", folder::is_writable)
             .needs(root),

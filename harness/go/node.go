@@ -66,6 +66,9 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	connected := &running.connected
 	running.pending.Add(1)
 	defer running.pending.Add(-1)
+	if running.isRefused.Load() {
+		return nil, Fail(fmt.Errorf("no connection to %s: the operation has failed already", n.Name))
+	}
 	conn, err := dialer.DialContext(ctx, "tcp", n.Addr())
 	if err == nil {
 		connected.Store(true)

@@ -20,9 +20,11 @@ type call struct {
 	// connected says whether the current attempt has made a connection already.
 	connected atomic.Bool
 	// pending counts its connections that are being made.
-	pending  atomic.Int32
-	mutex    sync.Mutex
-	violated []string
+	pending atomic.Int32
+	// isRefused says that it is recorded as failed for a refusal. Its other goroutines must not connect any more.
+	isRefused atomic.Bool
+	mutex     sync.Mutex
+	violated  []string
 }
 
 type callKey struct{}
@@ -37,12 +39,19 @@ func callOf(ctx context.Context) *call {
 	return unknown
 }
 
+func isRefusal(err error) bool {
+	fail := asFail(err)
+	if fail == nil {
+		return false
+	}
+	_, is := fail.Err.(refusal)
+	return is
+}
+
 // settle takes the certainty from a refusal if other connections were made beside it.
 func (c *call) settle(err error) error {
-	if fail := asFail(err); fail != nil {
-		if _, isRefusal := fail.Err.(refusal); isRefusal && (c.pending.Load() > 0 || c.connected.Load()) {
-			return errors.New(err.Error())
-		}
+	if isRefusal(err) && (c.pending.Load() > 0 || c.connected.Load()) {
+		return errors.New(err.Error())
 	}
 	return err
 }
@@ -112,6 +121,8 @@ func (p *process[C]) answer(r request) {
 	running := &call{}
 	err := p.perform(context.WithValue(p.ctx, callKey{}, running), r, answer)
 	if r.Type == "invoke" {
+		// In this order, a connection that begins now is either counted or stopped.
+		running.isRefused.Store(isRefusal(err))
 		err = running.settle(err)
 	}
 	if err != nil {

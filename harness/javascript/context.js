@@ -8,6 +8,8 @@ const { Fail } = require("./errors.js");
  * @typedef {object} Context
  * @property {boolean} connected Whether the current attempt has made a connection already.
  * @property {number} pending Its connections and tries that are under way.
+ * @property {boolean} [isRefused] Whether it is recorded as failed for a refusal. Its other branches must not connect any more.
+ * @property {Context} [outer] The operation of a try.
  * @property {Record<string, import("squall").Value>} meta Recorded with the answer.
  * @property {{ name: string, hasAsserted?: boolean, isOver?: boolean }} [check] The final check that runs.
  */
@@ -19,13 +21,14 @@ const context = new AsyncLocalStorage();
 class Refusal extends Fail {}
 
 /**
- * Whether an attempt that ends with this error had no effect. Other connections may have been made beside a refused one.
+ * Ends an attempt with this error, and returns whether it had no effect. Other connections may have been made beside a refused one.
  * @param {unknown} error
  * @param {Context} attempt
  */
-function isCertain(error, { connected, pending }) {
-  if (error instanceof Refusal) return !connected && pending === 0;
-  return error instanceof Fail;
+function settle(error, attempt) {
+  if (!(error instanceof Refusal)) return error instanceof Fail;
+  attempt.isRefused = !attempt.connected && attempt.pending === 0;
+  return attempt.isRefused;
 }
 
-module.exports = { Refusal, context, isCertain };
+module.exports = { Refusal, context, settle };

@@ -3,7 +3,7 @@
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { types } = require("node:util");
-const { context, isCertain } = require("./context.js");
+const { context, settle } = require("./context.js");
 const { Info, describe, isDriverError, noteOwnSource } = require("./errors.js");
 
 const OUTCOMES = ["ok", "fail", "info"];
@@ -26,7 +26,7 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
     // What the operation did before the first try may have had an effect.
     const wasConnected = running.connected;
     for (let left = times - 1; ; left--) {
-      const own = { meta, connected: wasConnected, pending: 0 };
+      const own = { meta, connected: wasConnected, pending: 0, outer: running };
       let hasFailed = false;
       running.pending++;
       try {
@@ -36,7 +36,7 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
       } catch (error) {
         if (!isDriverError(error, hasWorked)) throw error;
         noteOwnSource(error, meta);
-        hasFailed = isCertain(error, own);
+        hasFailed = settle(error, own);
         const outcome = hasFailed ? "fail" : "info";
         attempts.push({ outcome, error: describe(error) });
         if (left <= 0) {

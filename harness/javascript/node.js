@@ -35,6 +35,10 @@ class Node {
 
   async socket({ port = this.port, timeout = TIMEOUT } = {}) {
     const attempt = context.getStore();
+    if (attempt?.isRefused || attempt?.outer?.isRefused)
+      throw new Refusal(
+        `no connection to ${this.name}: the operation has failed already`,
+      );
     const socket = net.connect({
       host: this.host,
       port,

@@ -4,7 +4,7 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
-const { context, isCertain } = require("./context.js");
+const { context, settle } = require("./context.js");
 const {
   Fail,
   cut,
@@ -85,7 +85,7 @@ class Process {
         throw error;
       noteOwnSource(error, running.meta);
       const hasFailed =
-        (isInvoke ? isCertain(error, running) : error instanceof Fail) ||
+        (isInvoke ? settle(error, running) : error instanceof Fail) ||
         ["open", "setup"].includes(request.type);
       const closed = hasFailed && error instanceof Fail && error.closed;
       answer = {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 
 from ._errors import Fail
@@ -10,31 +11,41 @@ from ._errors import Fail
 class _Attempt(threading.local):
     #: Whether this thread's current attempt has made a connection already.
     connected = False
-    #: `_foreign` when its request began. It stays `None` in a thread of the user's.
-    foreign: object = None
+    #: Whether it serves requests, and is no thread of the user's.
+    is_serving = False
 
 
 attempt = _Attempt()
-# Each connection by a thread of the user's replaces this. It may work for any operation.
-_foreign = object()
+# A thread of the user's may work for any operation, also after its end. So once one connects, no refusal is certain.
+_others_connect = False
 
 
 class Refusal(Fail):
     """No connection could be made."""
 
+    #: The process in which that happened, because it may come from one of several in a pool.
+    process = 0
+
+
+def refusal(text: str) -> Refusal:
+    error = Refusal(text, closed=True)
+    error.process = os.getpid()
+    return error
+
 
 def begin_request() -> None:
-    attempt.connected, attempt.foreign = False, _foreign
+    attempt.connected, attempt.is_serving = False, True
 
 
 def note_connecting() -> None:
-    global _foreign
-    if attempt.foreign is None:
-        _foreign = object()
+    global _others_connect
+    if not attempt.is_serving:
+        _others_connect = True
 
 
 def is_certain(error: BaseException) -> bool:
     """Whether an attempt that ends with this error had no effect. Other connections may have followed a refusal."""
     if isinstance(error, Refusal):
-        return not attempt.connected and attempt.foreign is _foreign
+        is_alone = not _others_connect and error.process == os.getpid()
+        return is_alone and not attempt.connected
     return isinstance(error, Fail)

@@ -8,7 +8,7 @@ import socket
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
-from ._attempt import Refusal, attempt, note_connecting
+from ._attempt import attempt, note_connecting, refusal
 from ._errors import Info
 from ._history import History, Op
 
@@ -58,7 +58,7 @@ class Node:
             text = f"no connection to {self.name}: {error}"
             if attempt.connected:
                 raise Info(text) from error
-            raise Refusal(text, closed=True) from error
+            raise refusal(text) from error
         attempt.connected = True
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return made

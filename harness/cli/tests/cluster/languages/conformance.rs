@@ -42,6 +42,7 @@ pub fn all(language: Language, folder: &Path) {
     suite.draws();
     suite.model();
     suite.mistakes(language);
+    suite.branches(language);
     assert_eq!(suite.client.end(), Some(0), "it exits when its input ends, though a process still waits");
 }
 
@@ -134,18 +135,33 @@ impl Suite {
             "info",
             "the first may have had an effect"
         );
-        for (how, roles) in [
-            ("connect to all", ["deaf", "server"]),
-            ("connect at once", ["deaf", "server"]),
-            ("connect at once", ["server", "deaf"]),
-        ] {
-            assert_eq!(self.act(how, roles.to_vec())["type"], "info", "{how}: one of {roles:?} was reached");
-        }
+        assert_eq!(
+            self.act("connect to all", vec!["deaf", "server"])["type"],
+            "info",
+            "and so may a later one"
+        );
         for status in [200, 302, 404] {
             assert_eq!(self.act("http", format!("/{status}")), ok(json!([status, {"a": 1.5}])));
         }
         for path in ["/503", "/hang-up"] {
             assert_eq!(self.act("http", path)["type"], "info");
+        }
+    }
+
+    /// One branch of an operation connects, and another is refused. Threads of Python and Java belong to no known operation, so
+    /// this changes all later refusals.
+    fn branches(&mut self, language: Language) {
+        self.open_on("server");
+        for roles in [["deaf", "server"], ["server", "deaf"]] {
+            assert_eq!(self.act("connect at once", roles.to_vec())["type"], "info", "{roles:?}");
+        }
+        if ["python", "java"].contains(&language.name) {
+            assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "a thread has connected before");
+        } else {
+            let seen =
+                [self.act("connect late", ())["type"].clone(), self.act("was late", ())["value"].clone()];
+            assert_ne!(json!(seen), json!(["fail", "connected"]));
+            assert!(seen[1].is_string(), "{seen:?}");
         }
     }
 

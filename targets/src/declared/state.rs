@@ -257,13 +257,17 @@ impl Part {
                 let lines = tails.new_lines(nodes[node].log_dir(), &look);
                 let lines = lines.map_err(|e| Error::io("reading the logs", e))?.into_iter();
                 let state = |Line { file, text, may_be_old }| {
+                    // The codes of colours have digits, which a pattern would take for a term.
                     let plain = without_colours(&text);
-                    let found = regex.captures(&text).or_else(|| regex.captures(&plain))?;
+                    let found = regex.captures(&plain).or_else(|| regex.captures(&text))?;
                     Some(State { file: Some(file), may_be_old, ..of_match(found) })
                 };
                 return Ok(lines.filter_map(state).collect());
             }
         };
+        let plain =
+            Some(without_colours(&text)).filter(|plain| regex.as_ref().is_none_or(|it| it.is_match(plain)));
+        let text = plain.unwrap_or(text);
         let states = match regex {
             Some(regex) if !regex.is_match(&text) => {
                 Err(format!("the pattern does not match: {}", one_line(&text)))

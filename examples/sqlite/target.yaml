@@ -8,3 +8,5 @@ test:
   env: {PRAGMAS: "PRAGMA journal_mode={option.journal_mode}; PRAGMA synchronous={option.synchronous}"}
   write: [/tmp/store, write]
   verify: [/tmp/store, verify]
+  # SQLite says this if the disk fails while it creates a file.
+  outage: unable to open database file

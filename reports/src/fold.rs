@@ -210,7 +210,12 @@ fn faults(history: &History) -> Vec<FaultResult> {
 }
 
 fn warnings(history: &History, verdicts: &[Verdict], facts: &Facts, recovery_failed: bool) -> Vec<String> {
-    let of_checks = verdicts.iter().flat_map(|v| v.warnings.iter().map(move |w| format!("{}: {w}", v.check)));
+    // What was not tested keeps its tag in front, where `replay` looks for it.
+    let named = |check: &str, text: &String| match squall_facts::Warning::read(text).untested() {
+        Some(_) => text.clone(),
+        None => format!("{check}: {text}"),
+    };
+    let of_checks = verdicts.iter().flat_map(|v| v.warnings.iter().map(|w| named(&v.check, w)));
     let notes = Warned::all(history).map(|(n, _)| n.text.clone());
     let cut = (!facts.skipped.reason.is_empty()).then(|| {
         let Skipped { bytes, events, reason } = &facts.skipped;

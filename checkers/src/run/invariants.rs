@@ -532,7 +532,7 @@ mod tests {
             let verdict = Invariants.check(&script.history(), &Budget::default());
             (verdict.valid, verdict.warnings.len())
         };
-        assert_eq!(verdict(["role", "term"]), (Valid::Yes, 0));
+        assert_eq!(verdict(["role", "term"]), (Valid::Yes, 1));
         assert_eq!(verdict(["role", "nothing"]), (Valid::Yes, 1));
         assert_eq!(verdict(["term", "term"]), (Valid::Unknown, 0));
         assert_eq!(verdict(["nothing", "nothing"]), (Valid::Unknown, 0));

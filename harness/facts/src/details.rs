@@ -97,6 +97,15 @@ impl Uncaught {
         BUGS.iter().any(|class| message.starts_with(class))
     }
 
+    /// Whether it is about an early end of data, and names no connection. A file that was cut gives the same error.
+    pub fn may_be_of_file(&self) -> bool {
+        let message = self.message.to_lowercase();
+        message.contains("eof")
+            && !["connect", "socket", "peer", "client", "server", "tcp", "ssl", "tls"]
+                .iter()
+                .any(|it| message.contains(it))
+    }
+
     /// Whether it has such a class or is a failed assertion, and is no outage.
     pub fn is_bug(&self) -> bool {
         let is_assertion = self.message.trim_start_matches("java.lang.").starts_with("AssertionError");

@@ -283,22 +283,17 @@ notes! {
     }
 
     /// Something that the user should know.
-    "warning" => Warned {
+    "warning" => Warned<'a> {
         /// If the run has broken: whether by an error of the target or its test.
         of_target: Option<bool>,
         /// If an `eventually` was slow: the time that it had.
         limit_seconds: Option<u64>,
         /// Whether it quotes errors that programs have logged and got over, as sound ones do too.
         is_of_log: Option<bool>,
-        /// If it quotes one such error: whether its class usually means a bug.
+        /// If it quotes one such error: its message, and whether its class usually means a bug.
+        error: Option<&'a str>,
         is_bug: Option<bool>,
     }
-}
-
-impl NodeState<'_> {
-    /// The fields that invariants compare.
-    pub const COMPARED: [&'static str; 7] =
-        ["term", "role", "commit", "commit_term", "last", "applied", "digest"];
 }
 
 /// The number of a line, whose text is then that of the note, or its text.

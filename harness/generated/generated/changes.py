@@ -455,7 +455,8 @@ def rename_the_third_digest(dice: Dice, project: Project) -> None:
 
 
 def group_by_name(dice: Dice, project: Project) -> None:
-    project.roles["voter"]["state"]["fields"]["group"] = "raft.self"
+    fields = {"role": "raft.state", "term": "raft.term", "group": "raft.self"}
+    project.roles["voter"]["state"]["fields"] = fields
 
 
 def write_trouble_as_a_pattern(dice: Dice, project: Project) -> None:

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_facts::UNTESTED;
-use squall_facts::notes::NodeState;
 
 use super::reports::{State, known};
+
+/// The fields that invariants compare.
+const FIELDS: [&str; 7] = ["term", "role", "commit", "commit_term", "last", "applied", "digest"];
 
 fn list<'a>(nodes: impl IntoIterator<Item = &'a str>) -> Option<String> {
     Some(Vec::from_iter(nodes).join(", ")).filter(|it| !it.is_empty())
@@ -13,12 +15,15 @@ fn list<'a>(nodes: impl IntoIterator<Item = &'a str>) -> Option<String> {
 
 /// The warnings about one source, which has `seen` these states. `of_cluster` are those of all sources of its cluster.
 pub(super) fn of(source: &str, seen: &[&State<'_>], of_cluster: &[&State<'_>]) -> Vec<String> {
-    let fields = NodeState::COMPARED.iter().filter_map(|field| {
+    let fields = FIELDS.iter().filter_map(|field| {
         let nodes = list(without(field, seen))?;
-        Some(format!("the `{field}` of {nodes}, which {source} lacks there, at least since the last start"))
+        Some(format!("the `{field}` of {nodes}, which {source} lacks there, at least in the end"))
     });
     let alone = list(alone(seen, of_cluster)).map(|nodes| {
         format!("{nodes} against other nodes, because in {source} no other has the same `group`")
+    });
+    let digests = list(uncompared(seen, of_cluster)).map(|nodes| {
+        format!("the digests of {nodes} in {source}, because no other node showed the same `applied`")
     });
     let leaders = list(leaders_of_term_0(seen, of_cluster))
         .map(|nodes| format!("term 0 of {source}, which counts as not known; {nodes} led in it together"));
@@ -26,7 +31,13 @@ pub(super) fn of(source: &str, seen: &[&State<'_>], of_cluster: &[&State<'_>]) -
         let nodes = list(fallen_to_0(field, seen))?;
         Some(format!("a fall of `{field}` to 0 in {source}, which counts as not known; {nodes} had one without a restart"))
     });
-    fields.chain(alone).chain(leaders).chain(falls).map(|it| format!("{UNTESTED}{it}")).collect()
+    fields
+        .chain(alone)
+        .chain(digests)
+        .chain(leaders)
+        .chain(falls)
+        .map(|it| format!("{UNTESTED}{it}"))
+        .collect()
 }
 
 /// The nodes that answer without a field which the source has given elsewhere or earlier. One that only leaders give is not missed on others.
@@ -48,7 +59,26 @@ fn without<'a>(field: &str, seen: &[&State<'a>]) -> BTreeSet<&'a str> {
         .iter()
         .filter(|it| !givers.is_empty() && is_recent(it) && (it.leads.is_some() || !is_of_leaders));
     let given = BTreeSet::from_iter(givers.iter().filter(|it| is_recent(it)).map(|it| it.node));
-    asked.map(|it| it.node).filter(|node| !given.contains(node)).collect()
+    let mut lacking = BTreeSet::from_iter(asked.map(|it| it.node).filter(|node| !given.contains(node)));
+    let lasts =
+        BTreeMap::from_iter(seen.iter().filter(|it| it.file.is_none()).map(|it| (it.node, it.gives(field))));
+    let is_still_given = !is_of_leaders && lasts.values().any(|gives| *gives);
+    lacking.extend(lasts.into_iter().filter(|(_, gives)| is_still_given && !gives).map(|(node, _)| node));
+    lacking
+}
+
+/// The nodes whose digests met no other node's, although those of others in their group did.
+fn uncompared<'a>(seen: &[&State<'a>], of_cluster: &[&State<'a>]) -> BTreeSet<&'a str> {
+    let mut places: BTreeMap<(&str, u64), BTreeSet<&str>> = BTreeMap::new();
+    for (state, index) in of_cluster.iter().filter_map(|it| Some((it, it.digest.and(known(it.applied))?))) {
+        places.entry((state.group, index)).or_default().insert(state.node);
+    }
+    let shared = places.iter().filter(|(_, nodes)| nodes.len() > 1);
+    let compared =
+        BTreeSet::from_iter(shared.flat_map(|((group, _), nodes)| nodes.iter().map(|node| (*group, *node))));
+    let groups = BTreeSet::from_iter(compared.iter().map(|(group, _)| *group));
+    let givers = seen.iter().filter(|it| it.digest.is_some() && groups.contains(it.group));
+    givers.filter(|it| !compared.contains(&(it.group, it.node))).map(|it| it.node).collect()
 }
 
 /// The nodes that share no group with another node of their source.
@@ -127,6 +157,8 @@ mod tests {
                 &[json!({}), json!({"life": 2, "digest": null}), json!({"life": null, "digest": null})],
                 "the `digest` of n3",
             ),
+            (&[json!({}), json!({"digest": null})], "the `digest` of n3"),
+            (&[json!({"applied": 0})], "the digests of n3"),
             (&[json!({"group": "own"})], "n3 against other nodes"),
             (&[json!({"leads": true})], "n1, n3 led in it together"),
             (&[json!({}), json!({"commit": 0})], "a fall of `commit` to 0"),

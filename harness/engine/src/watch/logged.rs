@@ -43,7 +43,7 @@ impl Logged {
     /// `follows_start` says that the cluster had served before it.
     pub fn add(&mut self, node: &str, error: Uncaught, is_fatal: bool, follows_start: bool) {
         let is_bug = error.is_bug();
-        // Each sort has room of its own, so that a flood of other errors hides no bug.
+        // Typical bugs have further room, so that a flood of other errors hides no bug.
         let Some(number) = self.wordings.number(&error.message, KINDS_MAX << usize::from(is_bug)) else {
             return;
         };
@@ -63,21 +63,17 @@ impl Logged {
             kinds.into_iter().partition(|it| classes.insert(class(&it.message)));
         let kinds = [firsts, further].concat();
         let (quoted, others) = kinds.split_at(kinds.len().min(QUOTED_MAX));
-        let warning = |is_bug, text| {
-            Warned { is_of_log: Some(true), is_bug: Some(is_bug), ..Warned::default() }.note(None, text)
-        };
+        let of_log = || Warned { is_of_log: Some(true), ..Warned::default() };
         let quote = |Kind { message, suspicion, nodes }: &Kind| {
             let nodes = Vec::from_iter(nodes.iter().map(String::as_str)).join(", ");
-            warning(
-                suspicion.is_bug,
-                format!("a log has “{message}”; if that is a bug of {nodes}, add it to `trouble`"),
-            )
+            let text = format!("a log has “{message}”; if that is a bug of {nodes}, add it to `trouble`");
+            Warned { error: Some(message), is_bug: Some(suspicion.is_bug), ..of_log() }.note(None, text)
         };
         let classes = BTreeSet::from_iter(others.iter().map(|it| class(&it.message)));
         let count = (!others.is_empty()).then(|| {
             let named = Vec::from_iter(classes.into_iter().take(CLASSES_MAX)).join("`, `");
-            warning(
-                false,
+            of_log().note(
+                None,
                 format!(
                     "the logs have further kinds of errors; there are {}, such as `{named}`",
                     others.len()

@@ -30,7 +30,9 @@ fn likely_logs(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
         // The segments of a write-ahead log have numbers.
         let is_log = [".log", ".out", ".err", "_log", "logfile"].iter().any(|it| name.ends_with(it))
             && !name.starts_with('0')
-            || name.eq_ignore_ascii_case("log");
+            || name.eq_ignore_ascii_case("log")
+            || name.ends_with(".txt")
+                && (name.contains("log") || folder.ends_with("log") || folder.ends_with("logs"));
         if kind.is_dir() && depth > 0 {
             likely_logs(&entry.path(), depth - 1, found);
         } else if kind.is_file() && is_log {
@@ -44,9 +46,14 @@ fn has_in_other_case(line: &str, text: &str) -> bool {
     let (line, word) = (line.to_lowercase(), text.to_lowercase());
     match text.contains(char::is_lowercase) {
         true => line.contains(&word),
-        false => [format!("[{word}]"), format!("level={word}"), format!("\"level\":\"{word}")]
-            .iter()
-            .any(|it| line.contains(it)),
+        false => {
+            let tight = line.replace([' ', '"'], "");
+            let levels =
+                ["level=", "level:", "severity=", "severity:", "lvl="].map(|key| format!("{key}{word}"));
+            line.starts_with(&format!("{word}:"))
+                || line.contains(&format!("[{word}]"))
+                || levels.iter().any(|it| tight.contains(it))
+        }
     }
 }
 
@@ -106,6 +113,8 @@ mod tests {
             ("FATAL index is corrupt", "fatal", true),
             ("fatal: no index", "Fatal", true),
             ("[error] no index", "ERROR", true),
+            ("{\"level\": \"fatal\"}", "FATAL", true),
+            ("Fatal: no index", "FATAL", true),
             ("done, error=nil", "ERROR", false),
         ] {
             assert_eq!(has_in_other_case(line, text), expected, "{text} in {line}");

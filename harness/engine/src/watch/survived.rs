@@ -127,7 +127,7 @@ impl Survived {
                     if fatal.len() < FATAL_MAX && fatal.insert(kind) {
                         tolerated::note_part(deployment, node, program, message);
                     }
-                } else if is_fatal || !error.is_outage {
+                } else if is_fatal || !error.is_outage || error.may_be_of_file() {
                     others.add(&name, error, is_fatal, seen.is_none_or(|at| at >= *served));
                 }
             })?;

@@ -2,12 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use squall_facts::Reason;
+use squall_facts::{Reason, Wordings};
 use squall_reports::hunt::Problem;
 use squall_reports::text::gist;
-
-/// Words after which a number names an error, and does not count or measure something.
-const BEFORE_CODES: [&str; 8] = ["call", "code", "errno", "error", "http", "signal", "sqlstate", "status"];
 
 /// A text that is equal for reasons that differ only in counts, times, nodes, paths or the order of their clauses.
 pub(super) fn cause(reason: &str) -> String {
@@ -43,7 +40,7 @@ fn clause(text: &str) -> String {
             word.contains(|c: char| c.is_ascii_digit()) || ["ns", "µs", "ms", "s"].contains(&word);
         // The length of a list, as in `key 1, key 2 and 6 more`, is a count too.
         let continues_list = kept.contains(&word) || ["and", "more"].contains(&word);
-        if !continues_list && (!is_measure || BEFORE_CODES.contains(&previous)) {
+        if !continues_list && (!is_measure || Wordings::precedes_code(previous)) {
             kept.push(word);
         }
         previous = word;

@@ -6,8 +6,8 @@ use squall_checkers::Valid;
 use squall_checkers::run::{Assertions, Properties};
 use squall_engine::described::UNREADABLE;
 use squall_engine::losses::PREFIX;
-use squall_facts::Reason;
 use squall_facts::notes::{CheckError, LossyCrash, ProgramExit, Property, Recovered, Tolerated, Warned};
+use squall_facts::{Reason, Wordings};
 use squall_history::{History, Note};
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 use squall_reports::text::cut;
@@ -84,11 +84,13 @@ impl Mishaps {
             Tolerated::all(history).map(|(note, _)| note).chain(broke).map(|it| &it.text),
         );
         let warnings = run.warnings.iter().filter(|it| !told.contains(it));
-        let logged =
-            BTreeMap::from_iter(Warned::all(history).filter_map(|(note, it)| Some((&note.text, it.is_bug?))));
+        let logged = BTreeMap::from_iter(
+            Warned::all(history).filter_map(|(note, it)| Some((&note.text, it.error.zip(it.is_bug)?))),
+        );
         notices.extend(warnings.map(|text| {
-            let family = logged.get(text).map(|is_bug| if *is_bug { LOGGED_BUG } else { LOGGED });
-            let topic = family.map(|family| format!("{family}/{}", subject_of_warning(text)));
+            let topic = logged.get(text).map(|(error, is_bug)| {
+                format!("{}/{}", if *is_bug { LOGGED_BUG } else { LOGGED }, Wordings::words(error).join(" "))
+            });
             Notice { topic, ..notice(NoticeKind::Warning, text, None) }
         }));
 
@@ -198,11 +200,6 @@ fn cut_middle(text: &str) -> String {
     lines.join("\n")
 }
 
-/// Advice and examples follow the first clause.
-fn subject_of_warning(text: &str) -> String {
-    cause(text.split("; ").next().unwrap_or(text))
-}
-
 /// The start of its `topic`. Each family has its own limit, so that one cannot crowd out another.
 pub(super) fn family(notice: &Notice) -> Option<&str> {
     notice.topic.as_ref()?.split('/').next()
@@ -213,7 +210,8 @@ pub(super) fn key(notice: &Notice) -> String {
     let first = notice.text.lines().next().unwrap_or_default();
     let subject = match (notice.signature.as_ref().or(notice.topic.as_ref()), notice.kind) {
         (Some(name), _) => name.clone(),
-        (_, NoticeKind::Warning) => subject_of_warning(first),
+        // Advice and examples follow the first clause.
+        (_, NoticeKind::Warning) => cause(first.split("; ").next().unwrap_or(first)),
         _ => cause(&notice.in_short()),
     };
     format!("{:?} {subject}", notice.kind)

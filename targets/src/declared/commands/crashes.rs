@@ -68,7 +68,7 @@ pub(super) struct Crashes<'a> {
     /// See [`collapse::bug`].
     usual_reports: Mutex<BTreeSet<&'static str>>,
     /// See [`stops::read`].
-    usual_errors: Mutex<BTreeSet<String>>,
+    usual_messages: Mutex<BTreeSet<String>>,
     unexplained: Mutex<Wordings>,
     deaths: Mutex<Deaths>,
 }
@@ -97,7 +97,7 @@ impl<'a> Crashes<'a> {
             may_lose: MayLose::of(&*executor.on.target),
             trouble: executor.on.target.log_patterns(),
             usual_reports: Mutex::default(),
-            usual_errors: Mutex::default(),
+            usual_messages: Mutex::default(),
             unexplained: Mutex::default(),
             deaths: Mutex::default(),
             write: command("write", write),
@@ -110,8 +110,8 @@ impl<'a> Crashes<'a> {
         self.usual_reports.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn usual_errors(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.usual_errors.lock().unwrap_or_else(PoisonError::into_inner)
+    fn usual_messages(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.usual_messages.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn deaths(&self) -> MutexGuard<'_, Deaths> {
@@ -121,7 +121,7 @@ impl<'a> Crashes<'a> {
     /// Takes note of the last command, which nothing has disturbed.
     fn learn_usual(&self, execution: &Execution) {
         self.usual_reports().extend(collapse::reports(execution));
-        self.usual_errors().extend(stops::errors(execution));
+        self.usual_messages().extend(stops::gists(execution));
         let Deaths { of_last_command, usual, .. } = &mut *self.deaths();
         for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
             self.properties
@@ -251,7 +251,9 @@ impl<'a> Crashes<'a> {
         let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
         let has_aborted = collapse::has_aborted(&execution, &self.deaths().crashes);
         let rules = Rules::of(self.executor.test);
-        let said = stops::read(&rules, &execution, &self.usual_errors(), *name == self.verify.name);
+        let mut all = stops::read(&rules, &execution, &self.usual_messages());
+        all.sort();
+        let said = all.last();
         if let Some(Said::Suspect(message)) = &said
             && told.insert(name.clone())
         {
@@ -270,13 +272,16 @@ impl<'a> Crashes<'a> {
                 format!("SIGABRT, {}", execution.summary()),
             ),
             // As in a cluster, a program may give up with such a line when its disk fails.
-            None => match (collapse::trouble(&execution, &self.trouble), said) {
-                (Some(trouble), _) => (false, format!("`{name}` was in trouble after a disk error"), trouble),
-                (_, Some(Said::Unexplained(message))) => {
-                    self.warn_of_unexplained(name, &message, words);
+            None => match collapse::trouble(&execution, &self.trouble) {
+                Some(trouble) => (false, format!("`{name}` was in trouble after a disk error"), trouble),
+                None => {
+                    for said in &all {
+                        if let Said::Unexplained(message) = said {
+                            self.warn_of_unexplained(name, message, words);
+                        }
+                    }
                     return Ok(Outcome::Passed);
                 }
-                _ => return Ok(Outcome::Passed),
             },
         };
         let details = format!("{details}. {words}");

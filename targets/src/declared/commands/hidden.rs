@@ -171,7 +171,7 @@ fn returned(line: &str) -> Option<(Hidden, String)> {
 }
 
 /// Whether all that `wrong_answer` matches in a line is counted as zero, as in `lost orders: 0` or `7 sent, 0 lost`.
-fn counts_nothing(rules: &Rules, line: &str) -> bool {
+pub(super) fn counts_nothing(rules: &Rules, line: &str) -> bool {
     static BEFORE: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"(^|[,;:(])\s*0 ([a-z]+ )?$").expect("a valid pattern"));
     // Only a plural says what is counted: `key=0` and `got 0` are parts of a wrong answer.

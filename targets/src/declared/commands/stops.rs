@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use squall_facts::details::LoggedError;
+use squall_facts::details::{LoggedError, Uncaught};
 
 use super::execute::{Ended, Execution};
+use super::hidden::counts_nothing;
 use super::outcome::first_words;
 use super::suite::{self, Case, Cause, Rules, Sign, logged_errors};
 
@@ -40,48 +41,73 @@ fn names_disk_error(text: &str) -> bool {
     DISK_ERRORS.iter().any(|it| text.contains(it))
 }
 
-/// The errors that an execution has printed, without their digits.
-pub(super) fn errors(execution: &Execution) -> impl Iterator<Item = String> {
-    logged_errors(&execution.whole).into_iter().map(|it| without_digits(&it.error.message))
+fn gist(message: &str) -> String {
+    message.lines().next().unwrap_or_default().replace(|c: char| c.is_ascii_digit(), "")
 }
 
-fn without_digits(text: &str) -> String {
-    text.replace(|c: char| c.is_ascii_digit(), "")
+/// The first line of each message and error that an execution has printed, without digits.
+pub(super) fn gists(execution: &Execution) -> impl Iterator<Item = String> {
+    let errors = logged_errors(&execution.whole).into_iter().map(|it| it.error.message);
+    suite::messages(&execution.whole).into_iter().chain(errors).map(|it| gist(&it))
 }
 
-/// `None` if it has passed, or stopped for the disk's error. `usual` are the [`errors`] of undisturbed commands. A writer may stop in
-/// any words, but the last ones of a verifier may report a loss.
-pub(super) fn read(
-    rules: &Rules,
-    execution: &Execution,
-    usual: &BTreeSet<String>,
-    is_verifier: bool,
-) -> Option<Said> {
-    let output = &execution.whole;
+/// The errors in an output: those of tracebacks and of failed test cases, or else its last unusual message if it `has_failed`.
+/// One that is declared to come from the disk's error is left out.
+fn errors(output: &str, usual: &BTreeSet<String>, has_failed: bool) -> Vec<String> {
+    let is_derived = |report: &str| {
+        ["direct cause of the following", "Caused by: "].iter().any(|it| report.contains(it))
+            && names_disk_error(report)
+    };
+    let reports = logged_errors(output);
+    let cases = suite::read(output.as_bytes(), &[]).0;
+    let of_cases = cases.iter().filter(|it| it.state.cause().is_some()).map(|it| it.headline().to_owned());
+    let mut all = Vec::from_iter(of_cases);
+    // A store may log the disk's error, with its traceback, long before the command gives up.
+    let rest = &output[reports.last().map_or(0, |it| it.span.end)..];
+    let last = suite::messages(rest).into_iter().rfind(|it| !usual.contains(&gist(it)));
+    all.extend(last.filter(|_| has_failed && all.is_empty()));
+    let is_own = |it: &LoggedError| it.error.is_bug() || !is_derived(&output[it.span.clone()]);
+    all.extend(
+        reports
+            .into_iter()
+            .filter(|it| (has_failed || it.error.is_bug()) && is_own(it))
+            .map(|it| it.error.message),
+    );
+    all.retain(|it| !usual.contains(&gist(it)));
+    all
+}
+
+/// All that speaks against a command that ran during a disk error. `usual` are the [`gists`] of undisturbed commands.
+pub(super) fn read(rules: &Rules, execution: &Execution, usual: &BTreeSet<String>) -> Vec<Said> {
     let exit = if let Ended::Failed(exit) = execution.ended { Some(exit) } else { None };
-    let messages = suite::messages(output);
-    let last = first_words(messages.last().and_then(|it| it.lines().next()).unwrap_or(&execution.how));
-    match exit.and_then(|exit| rules.cause(&messages, Some(exit))) {
-        Some(Cause::WrongAnswer) => return Some(Said::Wrong(last)),
-        Some(Cause::Outage | Cause::Excused) => return None,
-        Some(Cause::Unclear) | None => {}
-    }
-    let weigh = |LoggedError { error, span, .. }: LoggedError| {
-        let case = Case::failed("", vec![error.message.clone()]);
-        let is_suspect = error.is_bug() || Sign::of(&case) == Sign::Assertion;
-        // A bug in the handler of the disk's error has that error in its report.
-        let is_expected = names_disk_error(if is_suspect { &error.message } else { &output[span] })
-            || usual.contains(&without_digits(&error.message))
-            || rules.cause(&case.messages, None) == Some(Cause::Outage);
-        match is_suspect {
-            _ if is_expected => None,
-            true => Some(Said::Suspect(error.message)),
-            false => exit.map(|_| Said::Unexplained(error.message)),
+    let quoted = |message: &str| first_words(message.lines().next().unwrap_or_default());
+    let by_code = exit.and_then(|exit| rules.cause(&[], Some(exit)));
+    let weigh = |message: String| {
+        let case = Case::failed("", vec![message]);
+        let message = &case.messages[0];
+        let is_check = Uncaught::names_bug(message)
+            || message.contains("AssertionError")
+            || Sign::of(&case) == Sign::Assertion;
+        match (is_check, names_disk_error(message)) {
+            _ if rules.cause(&case.messages, None) == Some(Cause::Outage) => None,
+            (false, true) => None,
+            _ if by_code == Some(Cause::WrongAnswer) => Some(Said::Wrong(quoted(message))),
+            (true, false) if by_code != Some(Cause::Excused) => Some(Said::Suspect(quoted(message))),
+            _ => Some(Said::Unexplained(quoted(message))),
         }
     };
-    let may_report_loss = is_verifier && exit.is_some() && !messages.is_empty() && !names_disk_error(output);
-    let worst = logged_errors(output).into_iter().filter_map(weigh).max();
-    worst.or(may_report_loss.then_some(Said::Unexplained(last)))
+    let errors = errors(&execution.whole, usual, exit.is_some());
+    let is_silent = errors.is_empty() && !names_disk_error(&execution.whole);
+    let mut all = Vec::from_iter(errors.into_iter().filter_map(weigh));
+    all.extend(
+        (is_silent && by_code == Some(Cause::WrongAnswer)).then(|| Said::Wrong("no message".to_owned())),
+    );
+    let messages = suite::messages(&execution.whole);
+    let listed = messages.iter().find(|it| rules.names_wrong_answer(it) && !counts_nothing(rules, it));
+    all.extend(
+        listed.map(|it| if exit.is_some() { Said::Wrong(quoted(it)) } else { Said::Suspect(quoted(it)) }),
+    );
+    all
 }
 
 #[cfg(test)]
@@ -89,7 +115,8 @@ mod tests {
     use squall_cluster::Exit;
 
     use super::*;
-    use crate::declared::commands::TestOf;
+    use crate::declared::CommandOf;
+    use crate::declared::commands::{TestOf, Violations};
 
     fn traceback(error: &str) -> String {
         format!(
@@ -97,34 +124,59 @@ mod tests {
         )
     }
 
-    #[test]
-    fn only_the_error_of_the_disk_and_what_is_listed_explain_a_stop() {
+    /// The worst that a command says, in a test with these `violations`.
+    fn worst(output: &str, code: i32, violations: Option<Violations>) -> String {
         let test = TestOf {
-            wrong_answer: vec!["is gone".into()],
+            write: Some(CommandOf::default()),
+            wrong_answer: vec!["gone".into()],
             outage: vec!["not stored".into()],
+            violations,
             ..TestOf::default()
         };
-        let usual = BTreeSet::from(["KeyError: 'HOME'".to_owned()]);
+        let usual = BTreeSet::from(["KeyError: 'HOME'", "stored "].map(str::to_owned));
+        let ended = if code == 0 { Ended::Passed } else { Ended::Failed(Exit::Code(code)) };
+        let execution =
+            Execution { whole: output.into(), ..Execution::new(ended, String::new(), String::new(), None) };
+        let said = read(&Rules::of(&test), &execution, &usual).into_iter().max().map(|it| format!("{it:?}"));
+        said.unwrap_or_default().split('(').next().unwrap().to_owned()
+    }
+
+    #[test]
+    fn only_the_error_of_the_disk_and_what_is_listed_explain_a_stop() {
         let eio = traceback("OSError: [Errno 5] Input/output error");
         let handling =
             format!("{eio}\nDuring handling of the above exception, another exception occurred:\n\n");
-        for (output, is_verifier, expected) in [
-            (eio.clone(), true, ""),
-            (handling.clone() + &traceback("StoreError: closed"), true, ""),
-            (handling + &traceback("AttributeError: no index"), false, "Suspect"),
-            (traceback("AssertionError: k0 is lost"), false, "Suspect"),
-            (traceback("AssertionError: not stored"), false, ""),
-            (traceback("KeyError: 'HOME'"), false, ""),
-            (traceback("StoreError: closed"), false, "Unexplained"),
-            ("k0 is gone".to_owned(), false, "Wrong"),
-            ("k0 is lost".to_owned(), true, "Unexplained"),
-            ("giving up".to_owned(), false, ""),
+        let causing =
+            format!("{eio}\nThe above exception was the direct cause of the following exception:\n\n");
+        for (output, code, expected) in [
+            (eio.clone(), 1, ""),
+            (causing + &traceback("StoreError: closed"), 1, ""),
+            (handling.clone() + &traceback("DataLoss: k0 is lost"), 1, "Unexplained"),
+            (handling + &traceback("AttributeError: no index"), 1, "Suspect"),
+            (traceback("AssertionError: k0 is lost"), 1, "Suspect"),
+            (traceback("AssertionError: k0 is lost"), 0, "Suspect"),
+            (traceback("AssertionError: k0 is lost after an Input/output error"), 1, "Unexplained"),
+            (traceback("AssertionError: not stored"), 1, ""),
+            (traceback("KeyError: 'HOME'"), 1, ""),
+            (eio.clone() + "k0 is lost", 1, "Unexplained"),
+            ("no lock: Input/output error\nk0 is lost".into(), 1, "Unexplained"),
+            ("stored 1\nstored 2".into(), 1, ""),
+            ("k0 is gone".into(), 1, "Wrong"),
+            ("k0 is gone".into(), 0, "Suspect"),
+            (format!("gone: 0\n{eio}"), 1, ""),
         ] {
-            let mut execution =
-                Execution::new(Ended::Failed(Exit::Code(1)), String::new(), String::new(), None);
-            execution.whole = output;
-            let said = read(&Rules::of(&test), &execution, &usual, is_verifier).map(|it| format!("{it:?}"));
-            assert_eq!(said.unwrap_or_default().split('(').next(), Some(expected), "{}", execution.whole);
+            assert_eq!(worst(&output, code, None), expected, "{output}");
+        }
+    }
+
+    #[test]
+    fn an_exit_code_convicts_no_stop_for_the_error_of_the_disk() {
+        let (eio, lost) =
+            (traceback("OSError: [Errno 5] Input/output error"), traceback("AssertionError: lost"));
+        for (output, codes, expected) in
+            [(&*eio, 1, ""), (&lost, 1, "Wrong"), ("", 1, "Wrong"), (&lost, 3, "Unexplained")]
+        {
+            assert_eq!(worst(output, 1, Some(Violations::Codes(vec![codes]))), expected, "{output}");
         }
     }
 }

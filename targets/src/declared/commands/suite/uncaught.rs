@@ -24,11 +24,16 @@ pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
     Some(Uncaught { message: message.lines().next()?.chars().take(300).collect(), is_outage })
 }
 
-/// Some classes mean a bug, whatever names their message quotes.
+/// Some classes mean a bug, whatever names their message quotes. The readers of files have their own words for an early end.
 fn is_outage(message: &str) -> bool {
+    let lower = message.to_lowercase();
+    let is_of_file = lower.contains("eof")
+        && ["compressed", "zlib", "gzip", "marshal", "truncated", "archive", "not enough", "header"]
+            .iter()
+            .any(|it| lower.contains(it));
     message.starts_with("TypeError: fetch failed")
         || message.contains("due to statement timeout")
-        || shown_by(message, None) == Sign::Outage && !Uncaught::names_bug(message)
+        || shown_by(message, None) == Sign::Outage && !Uncaught::names_bug(message) && !is_of_file
 }
 
 /// A traceback begins where its exception was caught, so that of an uncaught one begins at the top of the program.
@@ -139,6 +144,13 @@ mod tests {
                 assert_eq!(read(&output, 3), None);
             }
         }
+    }
+
+    #[test]
+    fn the_end_of_a_file_is_no_outage() {
+        let is_outage = |error| read(&traceback("<module>", error), 1).map(|it| it.1);
+        assert_eq!(is_outage("EOFError: Compressed file ended before the end-of-stream marker"), Some(false));
+        assert_eq!(is_outage("EOFError: the connection was closed"), Some(true));
     }
 
     #[test]

@@ -1,8 +1,13 @@
 package squall
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"reflect"
 	"strings"
 	"unicode/utf8"
 )
@@ -25,16 +30,62 @@ func Fail(err error) error {
 	return &FailError{Err: err}
 }
 
-// A refusal is the error of a connection that could not be made.
-type refusal struct{ error }
+type infoError struct{ error }
 
-func (e refusal) Unwrap() error { return e.error }
+func (e infoError) Unwrap() error { return e.error }
+
+// Info marks an error as an outage: the operation may or may not have had an effect. Any error but a [FailError] means that, but
+// squall warns of those that may be failed checks. It returns nil for nil.
+func Info(err error) error {
+	if err == nil {
+		return nil
+	}
+	return infoError{err}
+}
+
+// mayBeCheck says whether an error is a plain text or is about the form of a reply, and nothing in it is known to be an outage.
+func mayBeCheck(err error) bool {
+	for ; err != nil; err = errors.Unwrap(err) {
+		switch err.(type) {
+		case infoError, *FailError, net.Error:
+			return false
+		case *json.SyntaxError, *json.UnmarshalTypeError:
+			return true
+		}
+		if errors.Unwrap(err) == nil {
+			ends := []error{io.EOF, io.ErrUnexpectedEOF, context.Canceled}
+			for _, end := range ends {
+				if err == end {
+					return false
+				}
+			}
+			return reflect.TypeOf(err) == reflect.TypeOf(io.EOF)
+		}
+	}
+	return false
+}
+
+// noteOwnError records in the answer of an operation an error that counts as an outage, but may be a failed check.
+func noteOwnError(err error, r request, answer message) {
+	if r.On != "own" || !mayBeCheck(err) {
+		return
+	}
+	meta := map[string]any{"raised_in": "`" + r.F + "`", "raised": describe(err)}
+	own, _ := answer["meta"].(map[string]any)
+	for name, value := range own {
+		meta[name] = value
+	}
+	answer["meta"] = meta
+}
 
 // asFail follows only single causes: an error that joins several may hold an uncertain one beside a FailError.
 func asFail(err error) *FailError {
 	for ; err != nil; err = errors.Unwrap(err) {
-		if fail, ok := err.(*FailError); ok {
-			return fail
+		switch err := err.(type) {
+		case *FailError:
+			return err
+		case infoError:
+			return nil
 		}
 	}
 	return nil

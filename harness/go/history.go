@@ -55,7 +55,7 @@ func (op *Op) Retry(ctx context.Context, times int, pause time.Duration, attempt
 	for left := times - 1; ; left-- {
 		connected.Store(wasConnected)
 		err := callOf(ctx).settle(attempt())
-		hasConnected = hasConnected || connected.Load() && outcomeOf(err) != Failed
+		hasConnected = hasConnected || outcomeOf(err) != Failed
 		if err == nil {
 			attempts = append(attempts, map[string]any{"outcome": OK})
 			return nil
@@ -66,7 +66,7 @@ func (op *Op) Retry(ctx context.Context, times int, pause time.Duration, attempt
 		}
 		for _, earlier := range attempts {
 			if earlier["outcome"] != Failed && outcomeOf(err) == Failed {
-				return errors.New(err.Error())
+				return Info(errors.New(err.Error()))
 			}
 		}
 		return err

@@ -66,7 +66,7 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	connected := &running.connected
 	running.pending.Add(1)
 	defer running.pending.Add(-1)
-	if running.isRefused.Load() {
+	if !running.mayConnect() {
 		return nil, Fail(fmt.Errorf("no connection to %s: the operation has failed already", n.Name))
 	}
 	conn, err := dialer.DialContext(ctx, "tcp", n.Addr())
@@ -112,7 +112,7 @@ func (n *Node) HTTP(ctx context.Context, method, path string, body any, header h
 	defer reply.Body.Close()
 	response := Response{Status: reply.StatusCode}
 	if response.Body, err = io.ReadAll(reply.Body); err == nil && response.Status >= 500 {
-		err = fmt.Errorf("%d %s", response.Status, response.Body)
+		err = Info(fmt.Errorf("%d %s", response.Status, response.Body))
 	}
 	return response, err
 }

@@ -21,10 +21,12 @@ type call struct {
 	connected atomic.Bool
 	// pending counts its connections that are being made.
 	pending atomic.Int32
-	// isRefused says that it is recorded as failed for a refusal. Its other goroutines must not connect any more.
-	isRefused atomic.Bool
-	mutex     sync.Mutex
-	violated  []string
+	// refusedAt is set when it is recorded as failed for a refusal.
+	refusedAt atomic.Pointer[time.Time]
+	// isOver says that its answer is decided, or that it is not known.
+	isOver   atomic.Bool
+	mutex    sync.Mutex
+	violated []string
 }
 
 type callKey struct{}
@@ -36,24 +38,8 @@ func callOf(ctx context.Context) *call {
 	// Nothing is known of the operation, so a failed connection does not prove that it had no effect.
 	unknown := &call{}
 	unknown.connected.Store(true)
+	unknown.isOver.Store(true)
 	return unknown
-}
-
-func isRefusal(err error) bool {
-	fail := asFail(err)
-	if fail == nil {
-		return false
-	}
-	_, is := fail.Err.(refusal)
-	return is
-}
-
-// settle takes the certainty from a refusal if other connections were made beside it.
-func (c *call) settle(err error) error {
-	if isRefusal(err) && (c.pending.Load() > 0 || c.connected.Load()) {
-		return errors.New(err.Error())
-	}
-	return err
 }
 
 func (c *call) violate(name string) {
@@ -121,10 +107,10 @@ func (p *process[C]) answer(r request) {
 	running := &call{}
 	err := p.perform(context.WithValue(p.ctx, callKey{}, running), r, answer)
 	if r.Type == "invoke" {
-		// In this order, a connection that begins now is either counted or stopped.
-		running.isRefused.Store(isRefusal(err))
-		err = running.settle(err)
+		err = running.end(err)
+		noteOwnError(err, r, answer)
 	}
+	running.isOver.Store(true)
 	if err != nil {
 		answer["type"], answer["error"] = Unknown, describe(err)
 		if fail := asFail(err); fail != nil || r.Type == "open" || r.Type == "setup" {

@@ -8,7 +8,8 @@ const { Fail } = require("./errors.js");
  * @typedef {object} Context
  * @property {boolean} connected Whether the current attempt has made a connection already.
  * @property {number} pending Its connections and tries that are under way.
- * @property {boolean} [isRefused] Whether it is recorded as failed for a refusal. Its other branches must not connect any more.
+ * @property {boolean} [isOver] Whether its answer is decided.
+ * @property {number} [refusedAt] When it was recorded as failed for a refusal.
  * @property {Context} [outer] The operation of a try.
  * @property {Record<string, import("squall").Value>} meta Recorded with the answer.
  * @property {{ name: string, hasAsserted?: boolean, isOver?: boolean }} [check] The final check that runs.
@@ -20,6 +21,12 @@ const context = new AsyncLocalStorage();
 /** No connection could be made. */
 class Refusal extends Fail {}
 
+/** The branches of a refused operation cannot connect for so long. Timers that it has begun must not be stopped for good. */
+const STOPPED_MS = 2000;
+
+/** Code that has outlived its request may work for any operation. So once it connects, no refusal is certain. */
+let othersConnect = false;
+
 /**
  * Ends an attempt with this error, and returns whether it had no effect. Other connections may have been made beside a refused one.
  * @param {unknown} error
@@ -27,8 +34,20 @@ class Refusal extends Fail {}
  */
 function settle(error, attempt) {
   if (!(error instanceof Refusal)) return error instanceof Fail;
-  attempt.isRefused = !attempt.connected && attempt.pending === 0;
-  return attempt.isRefused;
+  if (attempt.connected || attempt.pending > 0 || othersConnect) return false;
+  attempt.refusedAt = performance.now();
+  return true;
 }
 
-module.exports = { Refusal, context, settle };
+/**
+ * Notes that a connection is wanted, and returns whether it may be made.
+ * @param {Context | undefined} attempt
+ */
+function mayConnect(attempt) {
+  const refusedAt = attempt?.refusedAt ?? attempt?.outer?.refusedAt;
+  othersConnect ||=
+    !attempt || attempt.isOver === true || attempt.outer?.isOver === true;
+  return refusedAt === undefined || performance.now() - refusedAt > STOPPED_MS;
+}
+
+module.exports = { Refusal, context, mayConnect, settle };

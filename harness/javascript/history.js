@@ -46,7 +46,7 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
           throw haveAllFailed ? error : new Info(describe(error));
         }
       } finally {
-        running.connected ||= !hasFailed && (own.connected || own.pending > 0);
+        running.connected ||= !hasFailed;
         running.pending--;
       }
       await sleep(pause);

@@ -3,7 +3,7 @@
 
 const { once } = require("node:events");
 const net = require("node:net");
-const { Refusal, context } = require("./context.js");
+const { Refusal, context, mayConnect } = require("./context.js");
 const { Info, describe } = require("./errors.js");
 const { decode, encode } = require("./json.js");
 
@@ -35,7 +35,7 @@ class Node {
 
   async socket({ port = this.port, timeout = TIMEOUT } = {}) {
     const attempt = context.getStore();
-    if (attempt?.isRefused || attempt?.outer?.isRefused)
+    if (!mayConnect(attempt))
       throw new Refusal(
         `no connection to ${this.name}: the operation has failed already`,
       );

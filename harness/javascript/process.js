@@ -69,6 +69,7 @@ class Process {
 
   /** @param {Request} request */
   async #answer(request) {
+    /** @type {import("./context.js").Context} */
     const running = { connected: false, pending: 0, meta: {} };
     const isInvoke = request.type === "invoke";
     const name = `${request.on}.${request.f}`;
@@ -94,6 +95,7 @@ class Process {
         closed,
       };
     }
+    running.isOver = true;
     const meta =
       Object.keys(running.meta).length > 0 ? running.meta : undefined;
     send({ ...answer, meta, process: request.process, id: request.id });

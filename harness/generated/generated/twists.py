@@ -837,7 +837,7 @@ TWISTS: dict[str, Twist] = {
             weight=1,
         )
         for style, packages in (
-            ("own-exception", "python node"),
+            ("own-exception", "python node go"),
             ("own-exception-aside", "python node"),
             ("file-is-not-found", "python"),
         )

@@ -53,16 +53,18 @@ class Op:
         """Calls `attempt` until it returns, and records each try in `meta.attempts`."""
         attempts: list[dict[str, str]] = self.meta.setdefault("attempts", [])
         # What the operation did before the first try may have had an effect.
-        was_connected = _attempt.attempt.connected
+        current = _attempt.attempt
+        was_connected, may_have_sent = current.connected, False
         for left in reversed(range(times)):
-            _attempt.attempt.connected = was_connected
+            current.connected, has_failed = was_connected, False
             try:
                 result = attempt()
             except Exception as error:
                 if not is_driver_error(error):
                     raise
                 note_own_source(error, self.meta)
-                outcome = "fail" if _attempt.is_certain(error) else "info"
+                has_failed = _attempt.is_certain(error)
+                outcome = "fail" if has_failed else "info"
                 attempts.append({"outcome": outcome, "error": describe(error)})
                 if left:
                     time.sleep(pause)
@@ -73,6 +75,9 @@ class Op:
             else:
                 attempts.append({"outcome": "ok"})
                 return result
+            finally:
+                may_have_sent |= not has_failed
+                current.connected = was_connected or may_have_sent
         raise TypeError(f"`times` must be at least 1, not {times}")
 
     def __repr__(self) -> str:

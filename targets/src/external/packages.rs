@@ -26,7 +26,7 @@ const JAVASCRIPT: Package = package!("javascript":
 );
 const GO: Package = package!("go":
     "assertions.go", "draw.go", "errors.go", "go.mod", "history.go", "model.go", "node.go", "output_linux.go",
-    "output_other.go", "process.go", "protocol.go", "runner.go", "value.go", "workload.go"
+    "output_other.go", "process.go", "protocol.go", "refusals.go", "runner.go", "value.go", "workload.go"
 );
 const JAVA: Package = package!("java/squall":
     "Assertions.java", "Call.java", "ClientProcess.java", "Command.java", "Conversion.java", "Draw.java",

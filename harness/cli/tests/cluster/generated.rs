@@ -33,7 +33,8 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 181] = [
+const NIGHTLY: [(&str, &str, &str); 182] = [
+    ("own_error_in_go", "1-2", "twist=own-exception package=go"),
     ("replay_without_a_digest", "1", "twist=diverged-digest-is-renamed"),
     ("refusal_beside_a_booking", "1-3", "twist=loses way=own package=python notifies=yes apps=3 trial=run"),
     ("assertion_after_a_disk_error", "1-2", "twist=engine-asserts-on-error"),

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"math/big"
 	"os"
+	"slices"
 	"time"
 
 	"squall"
@@ -40,9 +41,25 @@ func ask(ctx context.Context, node *squall.Node, f string, key, value any) (squa
 	once, _ := rand.Int(rand.Reader, big.NewInt(1<<47))
 	json.NewEncoder(link).Encode(map[string]any{"once": once, "on": "set", "f": f, "key": key, "value": value})
 	if err = json.NewDecoder(bufio.NewReader(link)).Decode(&answer); err == nil && answer.Type != "ok" {
-		err = errors.New("no answer from the database")
+		err = squall.Info(errors.New("no answer from the database"))
 	}
 	return answer.Value, err
+}
+
+func book(ctx context.Context, node *squall.Node, op *squall.Op) (any, error) {
+	answer, err := ask(ctx, node, "add", 0, op.Value)
+	if err != nil || !has("careless=own-exception") {
+		return answer, err
+	}
+	var list []squall.Value
+	if answer, err = ask(ctx, node, "read", 0, nil); err != nil {
+		return nil, err
+	}
+	answer.Decode(&list)
+	if !slices.Contains(list, op.Value) {
+		return nil, errors.New("the ticket is lost")
+	}
+	return nil, nil
 }
 
 func audit(ctx context.Context, node *squall.Node, history squall.History) error {
@@ -71,16 +88,14 @@ func audit(ctx context.Context, node *squall.Node, history squall.History) error
 		}()
 		return nil
 	}
-	squall.Always(ctx, rule, isRight || has("careless=checks-nothing"), "")
+	squall.Always(ctx, rule, isRight || has("careless=checks-nothing") || has("careless=own-exception"), "")
 	return nil
 }
 
 func main() {
 	shop := squall.New()
 	if has("own=yes") {
-		shop.Operation("book", func(ctx context.Context, node *squall.Node, op *squall.Op) (any, error) {
-			return ask(ctx, node, "add", 0, op.Value)
-		}, squall.WithValue(squall.Unique))
+		shop.Operation("book", book, squall.WithValue(squall.Unique))
 		shop.Final("audit", audit)
 	} else {
 		for _, name := range []string{"set.add", "set.read"} {

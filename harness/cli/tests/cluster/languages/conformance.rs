@@ -140,6 +140,7 @@ impl Suite {
             "info",
             "and so may a later one"
         );
+        assert_eq!(self.act("retry, then connect", vec!["server", "deaf", "deaf"])["type"], "info");
         for status in [200, 302, 404] {
             assert_eq!(self.act("http", format!("/{status}")), ok(json!([status, {"a": 1.5}])));
         }
@@ -148,20 +149,24 @@ impl Suite {
         }
     }
 
-    /// One branch of an operation connects, and another is refused. Threads of Python and Java belong to no known operation, so
+    /// One branch of an operation connects, and another is refused. Threads and late branches belong to no known operation, so
     /// this changes all later refusals.
     fn branches(&mut self, language: Language) {
         self.open_on("server");
+        if ["javascript", "go"].contains(&language.name) {
+            let (outcome, late) = (self.act("connect late", ()), self.act("was late", ()));
+            assert_ne!(json!([outcome["type"], late["value"][0]]), json!(["fail", "connected"]));
+            assert_eq!(late["value"][1], "connected", "nothing is stopped for good");
+        }
         for roles in [["deaf", "server"], ["server", "deaf"]] {
             assert_eq!(self.act("connect at once", roles.to_vec())["type"], "info", "{roles:?}");
         }
-        if ["python", "java"].contains(&language.name) {
-            assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "a thread has connected before");
-        } else {
-            let seen =
-                [self.act("connect late", ())["type"].clone(), self.act("was late", ())["value"].clone()];
-            assert_ne!(json!(seen), json!(["fail", "connected"]));
-            assert!(seen[1].is_string(), "{seen:?}");
+        assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "something else has connected before");
+        if language.name == "go" {
+            assert_eq!(
+                self.act("own error", "k0")["meta"],
+                json!({"raised_in": "`act`", "raised": "k0 is missing"})
+            );
         }
     }
 

@@ -7,12 +7,14 @@ const BEFORE_CODES: [&str; 8] = ["call", "code", "errno", "error", "http", "sign
 #[derive(Debug, Default)]
 pub struct Wordings(Vec<Vec<String>>);
 
-fn are_alike(one: &[String], other: &[String]) -> bool {
-    let differences = one.iter().zip(other).filter(|(a, b)| a != b).count();
-    differences + one.len().abs_diff(other.len()) <= (one.len() / 5).max(1)
-}
-
 impl Wordings {
+    /// Whether two lists of [`Wordings::words`] may differ only in a value.
+    pub fn are_alike<T: PartialEq>(one: &[T], other: &[T]) -> bool {
+        let differences = one.iter().zip(other).filter(|(a, b)| a != b).count();
+        one.first() == other.first()
+            && differences + one.len().abs_diff(other.len()) <= (one.len() / 5).max(1)
+    }
+
     /// Whether a number after this word tells one error from another.
     pub fn precedes_code(word: &str) -> bool {
         BEFORE_CODES.iter().any(|it| it.eq_ignore_ascii_case(word))
@@ -36,7 +38,7 @@ impl Wordings {
         let words = Wordings::words(message);
         let of_class = || self.0.iter().enumerate().filter(|(_, it)| it[0] == words[0]);
         let is_crowded = of_class().count() >= most / 2;
-        let alike = || of_class().filter(|_| is_crowded).find(|it| are_alike(it.1, &words));
+        let alike = || of_class().filter(|_| is_crowded).find(|it| Wordings::are_alike(it.1, &words));
         if let Some((number, _)) = of_class().find(|(_, it)| **it == words).or_else(alike) {
             return Some(number);
         }

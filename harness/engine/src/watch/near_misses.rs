@@ -28,11 +28,14 @@ fn likely_logs(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
             continue;
         };
         // The segments of a write-ahead log have numbers.
-        let is_log = [".log", ".out", ".err", "_log", "logfile"].iter().any(|it| name.ends_with(it))
-            && !name.starts_with('0')
-            || name.eq_ignore_ascii_case("log")
-            || name.ends_with(".txt")
-                && (name.contains("log") || folder.ends_with("log") || folder.ends_with("logs"));
+        let has_ending = [".log", ".out", ".err", "_log", "logfile"].iter().any(|it| name.ends_with(it));
+        let is_log = !name.starts_with('0')
+            && (has_ending
+                || name.contains(".log.")
+                || name.eq_ignore_ascii_case("log")
+                || name.ends_with(".txt") && name.contains("log")
+                || folder.ends_with("log")
+                || folder.ends_with("logs"));
         if kind.is_dir() && depth > 0 {
             likely_logs(&entry.path(), depth - 1, found);
         } else if kind.is_file() && is_log {

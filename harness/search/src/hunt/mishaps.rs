@@ -18,6 +18,8 @@ use crate::run::signature::{has_only_lines, of_tolerated};
 
 /// The number of notices of each kind and family that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
+/// The same for logged errors that differ only in a value.
+const ALIKE_MAX: usize = 3;
 /// The check that is unknown if a program needed a call that is not simulated.
 pub(super) const SIMULATION: &str = "simulation";
 /// What follows the target in the signature of a stall.
@@ -217,8 +219,21 @@ pub(super) fn key(notice: &Notice) -> String {
     format!("{:?} {subject}", notice.kind)
 }
 
+/// The topic that a logged error joins, if enough others differ from it only in a value such as a name.
+fn like_topic(report: &HuntReport, notice: &Notice) -> Option<String> {
+    let topic = notice.topic.as_ref().filter(|_| matches!(family(notice), Some(LOGGED | LOGGED_BUG)))?;
+    let words = Vec::from_iter(topic.split(' '));
+    let topics = report.notices.iter().filter_map(|it| it.topic.as_ref());
+    let alike =
+        Vec::from_iter(topics.filter(|it| Wordings::are_alike(&Vec::from_iter(it.split(' ')), &words)));
+    (alike.len() >= ALIKE_MAX && !alike.contains(&topic)).then(|| alike[0].clone())
+}
+
 /// Adds the runs of a notice to those of the same thing.
 pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
+    if let Some(topic) = like_topic(report, &notice) {
+        notice.topic = Some(topic);
+    }
     let place = |notice: &Notice| report.notices.iter().position(|own| key(own) == key(notice));
     let of_its_kind =
         report.notices.iter().filter(|own| (own.kind, family(own)) == (notice.kind, family(&notice))).count();
@@ -330,6 +345,18 @@ mod tests {
             known: false,
             topic: None,
         }
+    }
+
+    #[test]
+    fn an_error_with_another_name_each_time_crowds_out_no_other() {
+        let mut report = HuntReport::default();
+        let frequent = (1..100).map(|length| format!("LookupError no user named {}", "x".repeat(length)));
+        for words in frequent.chain(["LookupError the index is corrupt".to_owned()]) {
+            let topic = Some(format!("{LOGGED}/{words}"));
+            add(&mut report, Notice { topic, ..notice(NoticeKind::Warning, &words) });
+        }
+        assert_eq!(report.notices.len(), ALIKE_MAX + 1);
+        assert!(report.notices[ALIKE_MAX].text.ends_with("corrupt"));
     }
 
     #[test]

@@ -251,7 +251,7 @@ impl<'a> Crashes<'a> {
         let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
         let has_aborted = collapse::has_aborted(&execution, &self.deaths().crashes);
         let rules = Rules::of(self.executor.test);
-        let mut all = stops::read(&rules, &execution, &self.usual_messages());
+        let mut all = stops::read(&rules, &execution, &self.usual_messages(), *name == self.verify.name);
         all.sort();
         let said = all.last();
         if let Some(Said::Suspect(message)) = &said
@@ -300,10 +300,13 @@ impl<'a> Crashes<'a> {
         let mut quoted = self.unexplained.lock().unwrap_or_else(PoisonError::into_inner);
         let next = quoted.count();
         if quoted.number(message, SYMPTOMS_MAX) == Some(next) {
-            self.properties.warn(format!(
-                "`{name}` stopped after a disk error with “{message}”; add that to `outage` if it stands for the error, and \
-                 otherwise to `wrong_answer`. {words}"
-            ));
+            let what = match message {
+                "" => "without a message; let it print the disk's error, or what it has missed".to_owned(),
+                _ => format!(
+                    "with “{message}”; add that to `outage` if it stands for the error, and otherwise to `wrong_answer`"
+                ),
+            };
+            self.properties.warn(format!("`{name}` stopped after a disk error {what}. {words}"));
         }
     }
 

@@ -10,25 +10,22 @@ use super::outcome::first_words;
 use super::suite::{self, Case, Cause, Rules, Sign, logged_errors};
 
 /// How programs and runtimes word the errors that squall injects, in lower case.
-const DISK_ERRORS: [&str; 12] = [
-    "input/output",
-    "i/o",
-    "io error",
-    "ioerror",
-    "ioexception",
-    "eio",
-    "no space",
-    "enospc",
+const DISK_ERRORS: [&str; 9] = [
+    "input/output error",
+    "i/o error",
+    "(os error 5)",
+    "code: 5,",
+    "no space left",
+    "(os error 28)",
+    "storagefull",
     "disk is full",
     "disk full",
-    "storagefull",
-    "os error",
 ];
 
 /// What a command has said, from the least suspicious.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Said {
-    /// An error that does not name the disk's. A store may have words of its own for that.
+    /// An error that does not name the disk's. A store may have words of its own for that. Empty if there is no message.
     Unexplained(String),
     /// A failed assertion or a typical bug. It may also be a check that a call has succeeded.
     Suspect(String),
@@ -39,13 +36,19 @@ pub(super) enum Said {
 fn names_disk_error(text: &str) -> bool {
     let text = text.to_lowercase();
     DISK_ERRORS.iter().any(|it| text.contains(it))
+        || text.split(|c: char| !c.is_alphanumeric()).any(|word| ["eio", "enospc"].contains(&word))
 }
 
+/// A count of 0 says something else than any other.
 fn gist(message: &str) -> String {
-    message.lines().next().unwrap_or_default().replace(|c: char| c.is_ascii_digit(), "")
+    let words = message.lines().next().unwrap_or_default().split(|c: char| !c.is_alphanumeric());
+    let plain = |word: &str| {
+        if word == "0" { word.to_owned() } else { word.replace(|c: char| c.is_ascii_digit(), "") }
+    };
+    Vec::from_iter(words.map(plain)).join(" ")
 }
 
-/// The first line of each message and error that an execution has printed, without digits.
+/// The first line of each message and error that an execution has printed, without its numbers.
 pub(super) fn gists(execution: &Execution) -> impl Iterator<Item = String> {
     let errors = logged_errors(&execution.whole).into_iter().map(|it| it.error.message);
     suite::messages(&execution.whole).into_iter().chain(errors).map(|it| gist(&it))
@@ -78,10 +81,17 @@ fn errors(output: &str, usual: &BTreeSet<String>, has_failed: bool) -> Vec<Strin
 }
 
 /// All that speaks against a command that ran during a disk error. `usual` are the [`gists`] of undisturbed commands.
-pub(super) fn read(rules: &Rules, execution: &Execution, usual: &BTreeSet<String>) -> Vec<Said> {
+/// A writer may stop without a word, but that may be how a verifier reports a loss.
+pub(super) fn read(
+    rules: &Rules,
+    execution: &Execution,
+    usual: &BTreeSet<String>,
+    is_verifier: bool,
+) -> Vec<Said> {
     let exit = if let Ended::Failed(exit) = execution.ended { Some(exit) } else { None };
     let quoted = |message: &str| first_words(message.lines().next().unwrap_or_default());
     let by_code = exit.and_then(|exit| rules.cause(&[], Some(exit)));
+    let has_disk_error = names_disk_error(&execution.whole);
     let weigh = |message: String| {
         let case = Case::failed("", vec![message]);
         let message = &case.messages[0];
@@ -91,19 +101,27 @@ pub(super) fn read(rules: &Rules, execution: &Execution, usual: &BTreeSet<String
         match (is_check, names_disk_error(message)) {
             _ if rules.cause(&case.messages, None) == Some(Cause::Outage) => None,
             (false, true) => None,
+            // It may only be the last word on the disk's error.
+            _ if by_code == Some(Cause::WrongAnswer) && has_disk_error => {
+                Some(Said::Suspect(quoted(message)))
+            }
             _ if by_code == Some(Cause::WrongAnswer) => Some(Said::Wrong(quoted(message))),
             (true, false) if by_code != Some(Cause::Excused) => Some(Said::Suspect(quoted(message))),
             _ => Some(Said::Unexplained(quoted(message))),
         }
     };
     let errors = errors(&execution.whole, usual, exit.is_some());
-    let is_silent = errors.is_empty() && !names_disk_error(&execution.whole);
+    let is_silent = exit.is_some() && errors.is_empty() && !has_disk_error;
     let mut all = Vec::from_iter(errors.into_iter().filter_map(weigh));
-    all.extend(
-        (is_silent && by_code == Some(Cause::WrongAnswer)).then(|| Said::Wrong("no message".to_owned())),
-    );
+    all.extend(match by_code {
+        Some(Cause::WrongAnswer) if is_silent => Some(Said::Wrong("no message".to_owned())),
+        None if is_silent && is_verifier => Some(Said::Unexplained(String::new())),
+        _ => None,
+    });
     let messages = suite::messages(&execution.whole);
-    let listed = messages.iter().find(|it| rules.names_wrong_answer(it) && !counts_nothing(rules, it));
+    let listed = messages
+        .iter()
+        .find(|it| rules.names_wrong_answer(it) && !counts_nothing(rules, it) && !usual.contains(&gist(it)));
     all.extend(
         listed.map(|it| if exit.is_some() { Said::Wrong(quoted(it)) } else { Said::Suspect(quoted(it)) }),
     );
@@ -133,11 +151,12 @@ mod tests {
             violations,
             ..TestOf::default()
         };
-        let usual = BTreeSet::from(["KeyError: 'HOME'", "stored "].map(str::to_owned));
+        let usual = BTreeSet::from(["KeyError: 'HOME'", "0 keys lost", "what is gone?"].map(gist));
         let ended = if code == 0 { Ended::Passed } else { Ended::Failed(Exit::Code(code)) };
         let execution =
             Execution { whole: output.into(), ..Execution::new(ended, String::new(), String::new(), None) };
-        let said = read(&Rules::of(&test), &execution, &usual).into_iter().max().map(|it| format!("{it:?}"));
+        let said =
+            read(&Rules::of(&test), &execution, &usual, true).into_iter().max().map(|it| format!("{it:?}"));
         said.unwrap_or_default().split('(').next().unwrap().to_owned()
     }
 
@@ -157,10 +176,13 @@ mod tests {
             (traceback("AssertionError: k0 is lost"), 0, "Suspect"),
             (traceback("AssertionError: k0 is lost after an Input/output error"), 1, "Unexplained"),
             (traceback("AssertionError: not stored"), 1, ""),
-            (traceback("KeyError: 'HOME'"), 1, ""),
+            (traceback("KeyError: 'HOME'") + &eio, 1, ""),
             (eio.clone() + "k0 is lost", 1, "Unexplained"),
             ("no lock: Input/output error\nk0 is lost".into(), 1, "Unexplained"),
-            ("stored 1\nstored 2".into(), 1, ""),
+            ("2 keys lost".into(), 1, "Unexplained"),
+            (String::new(), 1, "Unexplained"),
+            ("No such file or directory (os error 2)".into(), 1, "Unexplained"),
+            (format!("what is gone?\n{eio}"), 1, ""),
             ("k0 is gone".into(), 1, "Wrong"),
             ("k0 is gone".into(), 0, "Suspect"),
             (format!("gone: 0\n{eio}"), 1, ""),
@@ -173,9 +195,13 @@ mod tests {
     fn an_exit_code_convicts_no_stop_for_the_error_of_the_disk() {
         let (eio, lost) =
             (traceback("OSError: [Errno 5] Input/output error"), traceback("AssertionError: lost"));
-        for (output, codes, expected) in
-            [(&*eio, 1, ""), (&lost, 1, "Wrong"), ("", 1, "Wrong"), (&lost, 3, "Unexplained")]
-        {
+        for (output, codes, expected) in [
+            (&*eio, 1, ""),
+            (&lost, 1, "Wrong"),
+            ("", 1, "Wrong"),
+            (&lost, 3, "Unexplained"),
+            ("EIO\ngiving up", 1, "Suspect"),
+        ] {
             assert_eq!(worst(output, 1, Some(Violations::Codes(vec![codes]))), expected, "{output}");
         }
     }

@@ -21,7 +21,13 @@ pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught>
 
 pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
     let is_outage = causes.iter().map(String::as_str).chain([message]).any(is_outage);
-    Some(Uncaught { message: message.lines().next()?.chars().take(300).collect(), is_outage })
+    let line = message.lines().next()?;
+    // A word that was cut may be a part of a secret.
+    let message = match line.char_indices().nth(300) {
+        Some((at, _)) => line[..at].rsplit_once(' ').map_or(&line[..at], |(words, _)| words),
+        None => line,
+    };
+    Some(Uncaught { message: message.to_owned(), is_outage })
 }
 
 /// Some classes mean a bug, whatever names their message quotes. The readers of files have their own words for an early end.

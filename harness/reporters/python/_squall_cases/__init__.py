@@ -59,7 +59,7 @@ def install_after(loader: Any, reporter: str) -> None:
         execute(module)
         try:
             import_module(f"{__name__}.{reporter}").install(module)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - squall warns of it
             with suppress(Exception):
                 import_module(f"{__name__}.lines").tell_broken(module.__name__, error)
 

@@ -175,7 +175,7 @@ def install(module: Any) -> None:
         if not lines.is_testing:
             try:
                 config.pluginmanager.register(Plugin(), "squall-cases")
-            except Exception as error:
+            except Exception as error:  # noqa: BLE001 - squall warns of it
                 with suppress(OSError):
                     lines.tell_broken("pytest", error)
         return config

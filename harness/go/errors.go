@@ -43,7 +43,7 @@ func Info(err error) error {
 	return infoError{err}
 }
 
-// mayBeCheck says whether an error is a plain text or is about the form of a reply, and nothing in it is known to be an outage.
+// mayBeCheck says whether an error is a plain text, of a type of the workload, or about the form of a reply, and nothing in it is known to be an outage.
 func mayBeCheck(err error) bool {
 	for ; err != nil; err = errors.Unwrap(err) {
 		switch err.(type) {
@@ -59,7 +59,11 @@ func mayBeCheck(err error) bool {
 					return false
 				}
 			}
-			return reflect.TypeOf(err) == reflect.TypeOf(io.EOF)
+			kind := reflect.TypeOf(err)
+			if kind.Kind() == reflect.Pointer {
+				kind = kind.Elem()
+			}
+			return contains([]string{"errors", "fmt", "main"}, kind.PkgPath()) && kind.Name() != "joinError" && kind.Name() != "wrapErrors"
 		}
 	}
 	return false

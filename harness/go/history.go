@@ -47,15 +47,18 @@ func (op *Op) Retry(ctx context.Context, times int, pause time.Duration, attempt
 	}
 	attempts, _ := op.Meta["attempts"].([]map[string]any)
 	defer func() { op.Meta["attempts"] = attempts }()
-	// What the operation did before the first try may have had an effect.
+	// What the operation does before a try, or in another goroutine, may have an effect.
 	connected := &callOf(ctx).connected
-	wasConnected := connected.Load()
-	hasConnected := wasConnected
-	defer func() { connected.Store(hasConnected) }()
+	mayHaveSent := false
+	defer func() { connected.CompareAndSwap(false, mayHaveSent) }()
 	for left := times - 1; ; left-- {
-		connected.Store(wasConnected)
+		wasConnected := connected.Load()
 		err := callOf(ctx).settle(attempt())
-		hasConnected = hasConnected || outcomeOf(err) != Failed
+		mayHaveSent = mayHaveSent || outcomeOf(err) != Failed
+		if !isRefusal(err) {
+			// The outcome of a try stands for its connections.
+			connected.Store(wasConnected)
+		}
 		if err == nil {
 			attempts = append(attempts, map[string]any{"outcome": OK})
 			return nil

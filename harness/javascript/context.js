@@ -18,8 +18,18 @@ const { Fail } = require("./errors.js");
 /** @type {AsyncLocalStorage<Context>} */
 const context = new AsyncLocalStorage();
 
-/** No connection could be made. */
-class Refusal extends Fail {}
+/** @type {WeakSet<Fail>} */
+const refusals = new WeakSet();
+
+/**
+ * The error of a connection that could not be made.
+ * @param {string} text
+ */
+function refusal(text) {
+  const error = new Fail(text, { closed: true });
+  refusals.add(error);
+  return error;
+}
 
 /** The branches of a refused operation cannot connect for so long. Timers that it has begun must not be stopped for good. */
 const STOPPED_MS = 2000;
@@ -33,7 +43,8 @@ let othersConnect = false;
  * @param {Context} attempt
  */
 function settle(error, attempt) {
-  if (!(error instanceof Refusal)) return error instanceof Fail;
+  if (!(error instanceof Fail)) return false;
+  if (!refusals.has(error)) return true;
   if (attempt.connected || attempt.pending > 0 || othersConnect) return false;
   attempt.refusedAt = performance.now();
   return true;
@@ -50,4 +61,4 @@ function mayConnect(attempt) {
   return refusedAt === undefined || performance.now() - refusedAt > STOPPED_MS;
 }
 
-module.exports = { Refusal, context, mayConnect, settle };
+module.exports = { context, mayConnect, refusal, settle };

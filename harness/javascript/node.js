@@ -3,7 +3,7 @@
 
 const { once } = require("node:events");
 const net = require("node:net");
-const { Refusal, context, mayConnect } = require("./context.js");
+const { context, mayConnect, refusal } = require("./context.js");
 const { Info, describe } = require("./errors.js");
 const { decode, encode } = require("./json.js");
 
@@ -36,7 +36,7 @@ class Node {
   async socket({ port = this.port, timeout = TIMEOUT } = {}) {
     const attempt = context.getStore();
     if (!mayConnect(attempt))
-      throw new Refusal(
+      throw refusal(
         `no connection to ${this.name}: the operation has failed already`,
       );
     const socket = net.connect({
@@ -54,9 +54,7 @@ class Node {
       await once(socket, "connect");
     } catch (cause) {
       const text = `no connection to ${this.name}: ${describe(cause)}`;
-      throw attempt?.connected
-        ? new Info(text)
-        : new Refusal(text, { closed: true });
+      throw attempt?.connected ? new Info(text) : refusal(text);
     } finally {
       clearTimeout(timer);
       if (attempt) attempt.pending--;

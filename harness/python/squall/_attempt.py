@@ -20,16 +20,10 @@ attempt = _Attempt()
 _others_connect = False
 
 
-class Refusal(Fail):
-    """No connection could be made."""
-
-    #: The process in which that happened, because it may come from one of several in a pool.
-    process = 0
-
-
-def refusal(text: str) -> Refusal:
-    error = Refusal(text, closed=True)
-    error.process = os.getpid()
+def refusal(text: str) -> Fail:
+    """The error of a connection that could not be made. It names its process, which may be one of several in a pool."""
+    error = Fail(text, closed=True)
+    vars(error)["_refused_in"] = os.getpid()
     return error
 
 
@@ -45,7 +39,8 @@ def note_connecting() -> None:
 
 def is_certain(error: BaseException) -> bool:
     """Whether an attempt that ends with this error had no effect. Other connections may have followed a refusal."""
-    if isinstance(error, Refusal):
-        is_alone = not _others_connect and error.process == os.getpid()
+    process = getattr(error, "_refused_in", None)
+    if process is not None:
+        is_alone = not _others_connect and process == os.getpid()
         return is_alone and not attempt.connected
     return isinstance(error, Fail)

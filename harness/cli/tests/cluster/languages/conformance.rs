@@ -153,6 +153,13 @@ impl Suite {
     /// this changes all later refusals.
     fn branches(&mut self, language: Language) {
         self.open_on("server");
+        if language.name == "go" {
+            for key in ["k0", "k1"] {
+                let expected = json!({"raised_in": "`act`", "raised": format!("{key} is missing")});
+                assert_eq!(self.act("own error", key)["meta"], expected);
+            }
+            assert_eq!(self.act("retry beside a connection", ())["type"], "info");
+        }
         if ["javascript", "go"].contains(&language.name) {
             let (outcome, late) = (self.act("connect late", ()), self.act("was late", ()));
             assert_ne!(json!([outcome["type"], late["value"][0]]), json!(["fail", "connected"]));
@@ -162,12 +169,6 @@ impl Suite {
             assert_eq!(self.act("connect at once", roles.to_vec())["type"], "info", "{roles:?}");
         }
         assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "something else has connected before");
-        if language.name == "go" {
-            assert_eq!(
-                self.act("own error", "k0")["meta"],
-                json!({"raised_in": "`act`", "raised": "k0 is missing"})
-            );
-        }
     }
 
     fn built_in_operations(&mut self) {

@@ -36,7 +36,9 @@ pub(super) struct Logged {
 }
 
 fn class(message: &str) -> &str {
-    message.split(':').next().unwrap_or_default()
+    let class = message.split(':').next().unwrap_or_default();
+    // A panic has only a sentence.
+    class.split(' ').next().filter(|_| class.len() > 100).unwrap_or(class)
 }
 
 impl Logged {

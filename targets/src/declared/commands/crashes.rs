@@ -121,7 +121,7 @@ impl<'a> Crashes<'a> {
     /// Takes note of the last command, which nothing has disturbed.
     fn learn_usual(&self, execution: &Execution) {
         self.usual_reports().extend(collapse::reports(execution));
-        self.usual_messages().extend(stops::gists(execution));
+        self.usual_messages().extend(stops::gists(&Rules::of(self.executor.test), execution));
         let Deaths { of_last_command, usual, .. } = &mut *self.deaths();
         for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
             self.properties

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use squall_cluster::Exit;
 use squall_facts::details::{LoggedError, Uncaught};
 
 use super::execute::{Ended, Execution};
@@ -10,7 +11,10 @@ use super::outcome::first_words;
 use super::suite::{self, Case, Cause, Rules, Sign, logged_errors};
 
 /// How programs and runtimes word the errors that squall injects, in lower case.
-const DISK_ERRORS: [&str; 9] = [
+const DISK_ERRORS: [&str; 12] = [
+    "errno 5",
+    "errno 28",
+    "ioerror 5",
     "input/output error",
     "i/o error",
     "(os error 5)",
@@ -35,26 +39,40 @@ pub(super) enum Said {
 
 fn names_disk_error(text: &str) -> bool {
     let text = text.to_lowercase();
-    DISK_ERRORS.iter().any(|it| text.contains(it))
+    let is_whole =
+        |(at, found): (usize, &str)| !text[at + found.len()..].starts_with(|c: char| c.is_ascii_digit());
+    DISK_ERRORS.iter().any(|it| text.match_indices(it).any(is_whole))
         || text.split(|c: char| !c.is_alphanumeric()).any(|word| ["eio", "enospc"].contains(&word))
 }
 
 /// A count of 0 says something else than any other.
 fn gist(message: &str) -> String {
     let words = message.lines().next().unwrap_or_default().split(|c: char| !c.is_alphanumeric());
-    let plain = |word: &str| {
-        if word == "0" { word.to_owned() } else { word.replace(|c: char| c.is_ascii_digit(), "") }
+    let plain = |word: &str| match word {
+        "0" => word.to_owned(),
+        _ => {
+            word.replace(|c: char| c.is_ascii_digit(), "")
+                + if word.contains(|c: char| c.is_ascii_digit()) { "#" } else { "" }
+        }
     };
     Vec::from_iter(words.map(plain)).join(" ")
 }
 
-/// The first line of each message and error that an execution has printed, without its numbers.
-pub(super) fn gists(execution: &Execution) -> impl Iterator<Item = String> {
-    let errors = logged_errors(&execution.whole).into_iter().map(|it| it.error.message);
-    suite::messages(&execution.whole).into_iter().chain(errors).map(|it| gist(&it))
+/// A message that `wrong_answer` matches is usual only if it did so before.
+fn listed_gist(message: &str) -> String {
+    format!("listed: {}", gist(message))
 }
 
-/// The errors in an output: those of tracebacks and of failed test cases, or else its last unusual message if it `has_failed`.
+/// The first line of each message and error that an execution has printed, without its numbers.
+pub(super) fn gists(rules: &Rules, execution: &Execution) -> Vec<String> {
+    let messages = suite::messages(&execution.whole);
+    let listed = messages.iter().filter(|it| rules.names_wrong_answer(it)).map(|it| listed_gist(it));
+    let errors = logged_errors(&execution.whole).into_iter().map(|it| gist(&it.error.message));
+    messages.iter().map(|it| gist(it)).chain(listed).chain(errors).collect()
+}
+
+/// The errors in an output: those of tracebacks and of failed test cases, or else, if it `has_failed`, its last unusual message
+/// that is not about the disk.
 /// One that is declared to come from the disk's error is left out.
 fn errors(output: &str, usual: &BTreeSet<String>, has_failed: bool) -> Vec<String> {
     let is_derived = |report: &str| {
@@ -65,9 +83,12 @@ fn errors(output: &str, usual: &BTreeSet<String>, has_failed: bool) -> Vec<Strin
     let cases = suite::read(output.as_bytes(), &[]).0;
     let of_cases = cases.iter().filter(|it| it.state.cause().is_some()).map(|it| it.headline().to_owned());
     let mut all = Vec::from_iter(of_cases);
-    // A store may log the disk's error, with its traceback, long before the command gives up.
-    let rest = &output[reports.last().map_or(0, |it| it.span.end)..];
-    let last = suite::messages(rest).into_iter().rfind(|it| !usual.contains(&gist(it)));
+    // A store may log the disk's error before or after the command's last words, or on its other stream.
+    let starts = [0].into_iter().chain(reports.iter().map(|it| it.span.end));
+    let ends = reports.iter().map(|it| it.span.start).chain([output.len()]);
+    let others =
+        starts.zip(ends).flat_map(|(start, end)| suite::messages(output.get(start..end).unwrap_or_default()));
+    let last = others.filter(|it| !usual.contains(&gist(it)) && !names_disk_error(it)).last();
     all.extend(last.filter(|_| has_failed && all.is_empty()));
     let is_own = |it: &LoggedError| it.error.is_bug() || !is_derived(&output[it.span.clone()]);
     all.extend(
@@ -113,15 +134,20 @@ pub(super) fn read(
     let errors = errors(&execution.whole, usual, exit.is_some());
     let is_silent = exit.is_some() && errors.is_empty() && !has_disk_error;
     let mut all = Vec::from_iter(errors.into_iter().filter_map(weigh));
+    // Runtimes exit with 1 for an uncaught error, so another code was chosen.
+    let is_chosen = all.is_empty() && exit != Some(Exit::Code(1));
     all.extend(match by_code {
         Some(Cause::WrongAnswer) if is_silent => Some(Said::Wrong("no message".to_owned())),
+        Some(Cause::WrongAnswer) if is_chosen && rules.lists_codes() => {
+            Some(Said::Suspect(execution.how.clone()))
+        }
         None if is_silent && is_verifier => Some(Said::Unexplained(String::new())),
         _ => None,
     });
     let messages = suite::messages(&execution.whole);
-    let listed = messages
-        .iter()
-        .find(|it| rules.names_wrong_answer(it) && !counts_nothing(rules, it) && !usual.contains(&gist(it)));
+    let listed = messages.iter().find(|it| {
+        rules.names_wrong_answer(it) && !counts_nothing(rules, it) && !usual.contains(&listed_gist(it))
+    });
     all.extend(
         listed.map(|it| if exit.is_some() { Said::Wrong(quoted(it)) } else { Said::Suspect(quoted(it)) }),
     );
@@ -130,8 +156,6 @@ pub(super) fn read(
 
 #[cfg(test)]
 mod tests {
-    use squall_cluster::Exit;
-
     use super::*;
     use crate::declared::CommandOf;
     use crate::declared::commands::{TestOf, Violations};
@@ -146,12 +170,15 @@ mod tests {
     fn worst(output: &str, code: i32, violations: Option<Violations>) -> String {
         let test = TestOf {
             write: Some(CommandOf::default()),
-            wrong_answer: vec!["gone".into()],
+            wrong_answer: vec!["gone".into(), r"missing: \[\d".into()],
             outage: vec!["not stored".into()],
             violations,
             ..TestOf::default()
         };
-        let usual = BTreeSet::from(["KeyError: 'HOME'", "0 keys lost", "what is gone?"].map(gist));
+        let calm = format!("{}0 keys lost\nmissing: []\nwhat is gone?", traceback("KeyError: 'HOME'"));
+        let calm =
+            Execution { whole: calm, ..Execution::new(Ended::Passed, String::new(), String::new(), None) };
+        let usual = BTreeSet::from_iter(gists(&Rules::of(&test), &calm));
         let ended = if code == 0 { Ended::Passed } else { Ended::Failed(Exit::Code(code)) };
         let execution =
             Execution { whole: output.into(), ..Execution::new(ended, String::new(), String::new(), None) };
@@ -180,6 +207,9 @@ mod tests {
             (eio.clone() + "k0 is lost", 1, "Unexplained"),
             ("no lock: Input/output error\nk0 is lost".into(), 1, "Unexplained"),
             ("2 keys lost".into(), 1, "Unexplained"),
+            ("missing: [1]".into(), 1, "Wrong"),
+            (format!("k0 is lost\n{eio}"), 1, "Unexplained"),
+            ("k0 is lost\nclosing: errno 5".into(), 1, "Unexplained"),
             (String::new(), 1, "Unexplained"),
             ("No such file or directory (os error 2)".into(), 1, "Unexplained"),
             (format!("what is gone?\n{eio}"), 1, ""),
@@ -204,5 +234,6 @@ mod tests {
         ] {
             assert_eq!(worst(output, 1, Some(Violations::Codes(vec![codes]))), expected, "{output}");
         }
+        assert_eq!(worst("no lock: errno 5", 3, Some(Violations::Codes(vec![3]))), "Suspect");
     }
 }

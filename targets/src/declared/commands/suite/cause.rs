@@ -198,6 +198,11 @@ impl Rules {
         self.violations.is_some()
     }
 
+    /// Whether `violations` lists single exit codes.
+    pub fn lists_codes(&self) -> bool {
+        matches!(self.violations, Some(Violations::Codes(_)))
+    }
+
     /// The cause of a failure with these messages, if the description decides it. `exit` is that of its command, unless that has timed out.
     pub fn cause(&self, messages: &[String], exit: Option<Exit>) -> Option<Cause> {
         let matches = |patterns: &[Regex], message: &String| patterns.iter().any(|it| it.is_match(message));

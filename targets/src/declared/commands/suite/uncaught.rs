@@ -6,6 +6,8 @@ use super::cause::{Sign, shown_by};
 use super::message::messages;
 
 pub(super) const TRACEBACK: &str = "Traceback (most recent call last):";
+/// Patterns match a message, and secrets are masked in it later, so it is cut only where it would flood a report.
+const MESSAGE_CHARS_MAX: usize = 2000;
 
 /// The error in the `output` of a program that has exited with `code`. The code must be the one that its runtime gives then.
 pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught> {
@@ -21,13 +23,7 @@ pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught>
 
 pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
     let is_outage = causes.iter().map(String::as_str).chain([message]).any(is_outage);
-    let line = message.lines().next()?;
-    // A word that was cut may be a part of a secret.
-    let message = match line.char_indices().nth(300) {
-        Some((at, _)) => line[..at].rsplit_once(' ').map_or(&line[..at], |(words, _)| words),
-        None => line,
-    };
-    Some(Uncaught { message: message.to_owned(), is_outage })
+    Some(Uncaught { message: message.lines().next()?.chars().take(MESSAGE_CHARS_MAX).collect(), is_outage })
 }
 
 /// Some classes mean a bug, whatever names their message quotes. The readers of files have their own words for an early end.

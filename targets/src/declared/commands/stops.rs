@@ -11,10 +11,11 @@ use super::outcome::first_words;
 use super::suite::{self, Case, Cause, Rules, Sign, logged_errors};
 
 /// How programs and runtimes word the errors that squall injects, in lower case.
-const DISK_ERRORS: [&str; 12] = [
+const DISK_ERRORS: [&str; 13] = [
     "errno 5",
     "errno 28",
     "ioerror 5",
+    "ioerror 28",
     "input/output error",
     "i/o error",
     "(os error 5)",
@@ -175,7 +176,8 @@ mod tests {
             violations,
             ..TestOf::default()
         };
-        let calm = format!("{}0 keys lost\nmissing: []\nwhat is gone?", traceback("KeyError: 'HOME'"));
+        let calm =
+            format!("{}0 keys lost\nmissing: []\ngone: 0\nwhat is gone?", traceback("KeyError: 'HOME'"));
         let calm =
             Execution { whole: calm, ..Execution::new(Ended::Passed, String::new(), String::new(), None) };
         let usual = BTreeSet::from_iter(gists(&Rules::of(&test), &calm));

@@ -89,7 +89,9 @@ fn errors(output: &str, usual: &BTreeSet<String>, has_failed: bool) -> Vec<Strin
     let ends = reports.iter().map(|it| it.span.start).chain([output.len()]);
     let others =
         starts.zip(ends).flat_map(|(start, end)| suite::messages(output.get(start..end).unwrap_or_default()));
-    let last = others.filter(|it| !usual.contains(&gist(it)) && !names_disk_error(it)).last();
+    let is_link =
+        |line: &str| line.ends_with("exception occurred:") || line.ends_with("following exception:");
+    let last = others.filter(|it| !is_link(it) && !usual.contains(&gist(it)) && !names_disk_error(it)).last();
     all.extend(last.filter(|_| has_failed && all.is_empty()));
     let is_own = |it: &LoggedError| it.error.is_bug() || !is_derived(&output[it.span.clone()]);
     all.extend(

@@ -190,7 +190,7 @@ fn ignored_errors() {
 fn kept() {
     let project = project("kept.py", "", "");
     let command = |action| json!(["python3", "-S", "{dir}/kept.py", action]);
-    let test = json!({"write": command("write"), "verify": command("verify"), "crashes": ["kill", "second-crash", "disk-error"]});
+    let test = json!({"write": command("write"), "verify": command("verify"), "crashes": ["kill", "second-crash", "disk-error"], "outage": "in reserved"});
     project.write(
         "target.yaml",
         json!({"name": "store", "setup": [{"command": command("setup")}], "test": test}).to_string(),

@@ -18,7 +18,7 @@ const { Fail } = require("./errors.js");
 /** @type {AsyncLocalStorage<Context>} */
 const context = new AsyncLocalStorage();
 
-/** @type {WeakSet<Fail>} */
+/** @type {WeakSet<Error>} */
 const refusals = new WeakSet();
 
 /**

@@ -106,13 +106,17 @@ func (e *notYet) Error() string { return e.details }
 func NotYet(details string, ops ...*Op) error {
 	if length := utf8.RuneCountInString(details); length > 1000 {
 		// The length stays, because it shows a list that shrinks.
-		details = fmt.Sprintf("%s … (%d characters)", cut(details, 950), length)
+		details = fmt.Sprintf("%s (%d characters)", cut(details, 950), length)
 	}
 	return &notYet{details, ops}
 }
 
+// cut returns at most so many runes. squall looks for a part of a secret before the mark.
 func cut(text string, runes int) string {
-	return fmt.Sprintf("%.*s", runes, text)
+	if utf8.RuneCountInString(text) <= runes {
+		return text
+	}
+	return fmt.Sprintf("%.*s…", runes-1, text)
 }
 
 // describe returns one line for the history.

@@ -129,12 +129,14 @@ function isFromLibrary(error) {
 }
 
 /**
- * The first characters of a text. It never splits a surrogate pair, which is invalid in JSON.
+ * At most so many characters. It never splits a surrogate pair, which is invalid in JSON. squall looks for a part of a secret
+ * before the mark.
  * @param {string} text
  * @param {number} length
  */
 function cut(text, length) {
-  return Buffer.from(text.slice(0, length)).toString();
+  const kept = text.length > length ? `${text.slice(0, length - 1)}…` : text;
+  return Buffer.from(kept).toString();
 }
 
 /**

@@ -176,7 +176,7 @@ class Process {
 function report(text) {
   return text.length <= 1000
     ? cut(text, 1000)
-    : `${cut(text, 950)} … (${text.length} characters)`;
+    : `${cut(text, 950)} (${text.length} characters)`;
 }
 
 /**

@@ -13,6 +13,23 @@ prepare_go() {
   printf '%s\n' "GOFLAGS=-exec=$here/go/exec.sh ${GOFLAGS:-}"
 }
 
+prepare_cargo() {
+  # Cargo splits a runner at spaces.
+  case $here in *[[:space:]]*) return ;; esac
+  # The variable would replace a runner of the user's.
+  folder=$PWD
+  while [ -n "$folder" ]; do
+    set -- "$@" "$folder"/.cargo/config*
+    folder=${folder%/*}
+  done
+  ! grep -qs '^[^#]*runner *=' "$@" ./*/.cargo/config* "${CARGO_HOME:-$HOME/.cargo}"/config* || return
+  chmod +x "$here/cargo/run.sh" && "$here/cargo/run.sh" true 2>/dev/null || return
+  for target in X86_64_UNKNOWN_LINUX_GNU X86_64_UNKNOWN_LINUX_MUSL AARCH64_UNKNOWN_LINUX_GNU AARCH64_UNKNOWN_LINUX_MUSL; do
+    name=CARGO_TARGET_${target}_RUNNER
+    printenv "$name" >/dev/null || printf '%s\n' "$name=$here/cargo/run.sh"
+  done
+}
+
 # FOLDER PATH…: links those paths into the folder that exist and are not there yet.
 link_into() {
   folder=$1
@@ -50,6 +67,7 @@ prepare_gradle() {
 }
 
 if has go && has perl; then prepare_go; fi
+if has cargo; then prepare_cargo; fi
 : "${SQUALL_USER_HOME:=$HOME}"
 if [ "${SQUALL_USER_HOME%/}" != "${HOME%/}" ] && [ -d "$SQUALL_USER_HOME/.m2" ]; then prepare_maven; fi
 if has gradle || [ -e gradlew ] || [ -d "${GRADLE_USER_HOME:-$SQUALL_USER_HOME/.gradle}" ]; then prepare_gradle; fi

@@ -9,12 +9,14 @@ pub mod details;
 pub mod faults;
 pub mod notes;
 pub mod panics;
+mod quotes;
 mod reasons;
 mod record;
 pub mod story;
 mod wordings;
 
 pub use colours::without_colours;
+pub use quotes::{first_chars, first_words};
 pub use reasons::{Reason, UNTESTED, Warning};
 pub use record::Fields;
 pub use wordings::Wordings;

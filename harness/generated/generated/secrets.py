@@ -12,10 +12,12 @@ from .project import Project
 
 #: The part of every line of a secret that is searched for. Its length is a multiple of three, as Base64 needs.
 MARK = "Hush7Quince9"
+WORDS = "hushed quinces"
 VALUES = {
     "word": MARK,
     "signs": f"{MARK}/grün&<it's>+",
     "lines": f"{MARK}first\n{MARK}second",
+    "phrase": f"{WORDS} beside old garden walls",
 }
 ENCODINGS: dict[str, Callable[[str], bytes]] = {
     "plain": str.encode,
@@ -30,6 +32,7 @@ ENCODINGS: dict[str, Callable[[str], bytes]] = {
 }
 PLACES = ".env .env.local test.env bin/.env option url argument settings"
 SOUGHT = {ENCODINGS[name](MARK) for name in ("plain", "utf-16", "hex", "base64")}
+SOUGHT.add(WORDS.encode())
 
 
 def plant(dice: Dice, project: Project) -> None:
@@ -58,6 +61,10 @@ def plant(dice: Dice, project: Project) -> None:
         project.top["options"]["admin_password"] = value
     else:
         project.files[place.replace("option", ".env")] = f'DB_PASSWORD="{value}"\n'
+    if dice["secret-value"] == "phrase":
+        # The error is so long that a quotation of it ends within the secret.
+        dice.limit({"secret-encoding": "plain"})
+        project.bug["prints-an-error"] = "yes"
     project.print_at_start(ENCODINGS[dice.pick("secret-encoding", ENCODINGS)](value))
     dice.one_in("handed-on", 4)
 

@@ -14,6 +14,7 @@ def draw_storage(dice: Dice) -> Project:
         "index": dice.one_in("index", 4) and "yes",
         "asserts": dice.one_in("verify-asserts", 4) and "yes",
         "library": dice.one_in("library", 4) and "yes",
+        "asserts_success": dice.one_in("asserts-success", 5) and "yes",
         "records": dice.pick("records", "4 8"),
     }
     if layout == "header" and dice["records"] == "8":
@@ -27,6 +28,8 @@ def draw_storage(dice: Dice) -> Project:
         "write": outside("write", **settings),
         "verify": outside("verify", loses_by=may_lose != "no" and may_lose, **settings),
     }
+    if settings["asserts_success"]:
+        test["outage"] = "is unavailable"
     if may_lose != "no":
         # Only this layout can tell damage from a loss.
         dice.limit({"layout": "rename"})

@@ -224,6 +224,7 @@ def add_members(dice: Dice, project: Project) -> None:
         "buffered": dice["rotation"] == "never"
         and dice.one_in("buffered", 2)
         and "yes",
+        "colours": dice["rotation"] != "trim" and dice.one_in("colours", 4) and "yes",
         "fragile": dice.one_in("fragile", 5) and "yes",
     }
     status = project.store("status", server="127.0.0.1:7100")

@@ -840,6 +840,7 @@ TWISTS: dict[str, Twist] = {
             ("own-exception", "python node go"),
             ("own-exception-aside", "python node"),
             ("file-is-not-found", "python"),
+            ("worded-os-error", "python"),
         )
     },
     "task-is-not-awaited": Twist(
@@ -886,6 +887,12 @@ TWISTS: dict[str, Twist] = {
             ("in-a-buffered-thread", "buffered"),
         )
     },
+    "case-checks-in-a-thread-of-rust": Twist(
+        {**CHECKED, "way": "commands", "report": "cargo"},
+        LOSES,
+        changes.careless("buffered"),
+        weight=1,
+    ),
     "case-returns-its-check": Twist(
         {**CHECKED, "way": "commands", "report": "unittest", "ending": "none"},
         LOSES,
@@ -1150,6 +1157,18 @@ TWISTS: dict[str, Twist] = {
         CRASH, {"bug": "crashes-on-error"}, named=SIGNAL, weight=1
     ),
     "engine-asserts-on-error": Twist(CRASH, {"bug": "asserts-on-error"}, weight=1),
+    **{
+        f"engine-{bug}": Twist(
+            {**CRASH, "trouble": trouble},
+            {"bug": bug},
+            named=f"`write` stopped after a disk error {words}",
+            weight=1,
+        )
+        for bug, trouble, words in (
+            ("stops-silently", "no", "without a message"),
+            ("complains-before-it-stops", "yes", "with “an acknowledged"),
+        )
+    },
     "engine-flushes-only-the-header": Twist(
         {**CRASH, "layout": "header"}, {"bug": "flushes-only-the-header"}, weight=1
     ),

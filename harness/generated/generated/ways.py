@@ -104,6 +104,18 @@ def draw_way(dice: Dice, project: Project) -> None:
         add_templates(dice, project)
 
 
+CARGO_PROJECT = """[package]
+name = "shop"
+edition = "2024"
+
+[[test]]
+name = "suite"
+path = "suite.rs"
+
+[workspace]
+"""
+
+
 def add_client(dice: Dice, project: Project, is_own: bool) -> None:
     package = dice.pick("package", "none*12 python*2 node go")
     settings = {
@@ -124,8 +136,9 @@ def add_client(dice: Dice, project: Project, is_own: bool) -> None:
         settings["agreement"] = dice.one_in("agreement", 3) and "yes"
     if is_own and package == "python" and not settings["model"]:
         settings["refusals"] = dice.one_in("refusals", 3) and "yes"
-        if dice["form"] != "plain" and dice["apps"] in ("2", "3"):
-            settings["notifies"] = dice.one_in("notifies", 4) and "yes"
+    has_peers = dice["form"] != "plain" and dice["apps"] in ("2", "3")
+    if is_own and package != "none" and not settings["model"] and has_peers:
+        settings["notifies"] = dice.one_in("notifies", 4) and "yes"
     client = project.top["client"] = {}
     if package == "none":
         client["command"] = outside("client", **settings)
@@ -175,12 +188,12 @@ def server_for_tests(dice: Dice, project: Project) -> str:
 def add_commands(dice: Dice, project: Project) -> None:
     report = dice.pick(
         "report",
-        "plain*3 tap*3 junit*3 junit-file*3 words*3 code*3 unittest*2 node-test",
+        "plain*3 tap*3 junit*3 junit-file*3 words*3 code*3 unittest*2 node-test cargo",
     )
     test = project.top["test"] = {
         "env": {"STORE_SERVER": server_for_tests(dice, project)}
     }
-    if report in ("unittest", "node-test"):
+    if report in ("unittest", "node-test", "cargo"):
         if (
             dice["form"] == "roles"
             and dice["apps"] in ("0", "1")
@@ -194,6 +207,15 @@ def add_commands(dice: Dice, project: Project) -> None:
     if report == "node-test":
         project.programs.add("suite.js")
         test |= {"workload": ["node", "suite.js"], "pause": "1s"}
+        return
+    if report == "cargo":
+        # Each run compiles the suite, so a hunt would take minutes.
+        dice.limit({"trial": "run campaign"})
+        project.programs.add("suite.rs")
+        project.files["Cargo.toml"] = CARGO_PROJECT
+        flags = dice.pick("cargo-flags", "none --quiet --show-output --nocapture")
+        command = "cargo test --offline" + ("" if flags == "none" else f" -- {flags}")
+        test |= {"workload": command, "pause": "1s"}
         return
     if report == "unittest":
         project.programs.add("suite.py")

@@ -63,10 +63,10 @@ final class Errors {
   static Map<String, Object> ownSource(Throwable error) {
     Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
     Throwable root = error;
-    while (!isOutage(root) && root.getCause() != null && seen.add(root)) {
+    while (!namesOutage(root) && root.getCause() != null && seen.add(root)) {
       root = root.getCause();
     }
-    if (isOutage(root)) {
+    if (namesOutage(root)) {
       return Map.of();
     }
     Origin origin = Origin.of(root);
@@ -84,6 +84,14 @@ final class Errors {
 
   private static boolean isOutage(Throwable error) {
     return OUTAGES.stream().anyMatch(type -> type.isInstance(error));
+  }
+
+  /** A check of the user's may throw the general classes too, or its own kinds of them. */
+  private static boolean namesOutage(Throwable error) {
+    boolean isGeneral =
+        (error instanceof IOException || error instanceof SQLException)
+            && (!isBuiltIn(error) || OUTAGES.contains(error.getClass()));
+    return isOutage(error) && !(isGeneral && Origin.isThrownByUser(error));
   }
 
   private static boolean isBuiltIn(Throwable error) {

@@ -28,6 +28,15 @@ record Origin(StackTraceElement frame, boolean isOwn) {
     return new Origin(null, error.getStackTrace().length == 0);
   }
 
+  /** Whether the user's code has created the exception, and no code that it has called. */
+  static boolean isThrownByUser(Throwable error) {
+    Origin origin = of(error);
+    return origin.isOwn
+        && origin.frame != null
+        && origin.frame.equals(error.getStackTrace()[0])
+        && !origin.frame.getClassName().startsWith("squall.");
+  }
+
   String place() {
     return frame == null ? "an unknown line" : frame.getFileName() + ":" + frame.getLineNumber();
   }

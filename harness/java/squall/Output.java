@@ -68,7 +68,8 @@ final class Output {
     }
   }
 
+  /** At most so many characters. squall looks for a part of a secret before the mark. */
   static String cut(String text, int length) {
-    return text.substring(0, Math.min(length, text.length()));
+    return text.length() <= length ? text : text.substring(0, length - 1) + "\u2026";
   }
 }

@@ -27,6 +27,6 @@ public final class Progress {
   private static String shorten(String text) {
     return text.length() <= 1000
         ? text
-        : Output.cut(text, 950) + " \u2026 (" + text.length() + " characters)";
+        : Output.cut(text, 950) + " (" + text.length() + " characters)";
   }
 }

@@ -86,7 +86,9 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     for part in _grouped(error):
         note_own_source(part, meta)
     is_built_in = type(error).__module__ == "builtins"
-    is_about_data = isinstance(error, (FileNotFoundError, FileExistsError))
+    # The system's errors have a number, and a plain `OSError` without one has only its words.
+    is_worded = type(error) is OSError and error.errno is None
+    is_about_data = is_worded or isinstance(error, (FileNotFoundError, FileExistsError))
     is_outage = (
         is_built_in and isinstance(error, (OSError, EOFError)) and not is_about_data
     )
@@ -224,9 +226,14 @@ def _is_from_library(trace: TracebackType | None) -> bool:
     return _is_package(file.replace(own[1], "")) or not is_below
 
 
+def cut(text: str, length: int) -> str:
+    """At most so many characters. squall looks for a part of a secret before the mark."""
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
 def describe(error: BaseException) -> str:
     """One line for the history."""
-    text = " ".join(str(error).split())[:300]
+    text = cut(" ".join(str(error).split()), 300)
     return (
         text if isinstance(error, (Fail, Info)) else f"{type(error).__name__}: {text}"
     )

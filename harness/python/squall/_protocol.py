@@ -14,6 +14,7 @@ from typing import Any
 from ._attempt import begin_request, is_certain
 from ._errors import (
     Fail,
+    cut,
     describe,
     follows_driver_error,
     is_driver_error,
@@ -110,7 +111,9 @@ def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -
     count = _sent[kind, name, holds] = _sent.get((kind, name, holds), 0) + 1
     if count <= (_FAILURES_MAX if kind == "always" and not holds else 1):
         message = {"type": "assert", "kind": kind, "name": name, "holds": holds}
-        _send({**message, "details": str(details)[:1000], "operations": _indexes(ops)})
+        _send(
+            {**message, "details": cut(str(details), 1000), "operations": _indexes(ops)}
+        )
 
 
 def _truth(kind: str, holds: object) -> bool:
@@ -121,7 +124,7 @@ def _truth(kind: str, holds: object) -> bool:
         item is False for item in holds
     ):
         raise TypeError(
-            f"{kind}() takes one result, but {repr(holds)[:200]} is true although it "
+            f"{kind}() takes one result, but {cut(repr(holds), 200)} is true although it "
             "contains False; use all(), and pass a reason as the next argument"
         )
     return bool(holds)

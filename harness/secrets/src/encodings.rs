@@ -21,7 +21,9 @@ const QUOTES_IN_MARKUP: [(&str, &str); 6] = [
 
 /// All spellings of a value, itself included.
 pub(crate) fn spellings(value: &str) -> BTreeSet<Vec<u8>> {
+    let in_one_line = Vec::from_iter(value.split_whitespace()).join(" ");
     let mut texts = BTreeSet::from([value.to_owned(), value.replace(char::is_control, " ")]);
+    texts.extend(Some(in_one_line).filter(|it| it.len() >= GUESSED_BYTES_MIN));
     texts.extend(in_literals(value).into_iter().chain(in_urls(value)).chain(in_markup(value)));
     // A log in JSON quotes a literal once more.
     texts.extend(texts.iter().map(|text| json(text)).collect::<Vec<_>>());

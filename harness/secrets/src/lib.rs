@@ -8,6 +8,8 @@
 //! | logs, data, reports and the terminal | `*` for each byte ([`Mask::bytes`]) | offsets in files stay valid |
 //! | the files of an export | `x` for each byte ([`Mask::blank`]) | it is a valid value in any language, so the system still runs |
 //!
+//! Programs' output is quoted before it is masked. So code that cuts a quotation must leave a `…`, where [`Mask::text`] looks for a part of a secret.
+//!
 //! [`known`] holds the secrets of all systems that this process has read.
 
 mod encodings;

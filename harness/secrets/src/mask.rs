@@ -20,7 +20,9 @@ const ENCODED_BYTES_MAX: usize = 16 << 10;
 /// What follows a buffer that a trace of system calls has cut, perhaps within a secret, and the longest such buffer.
 const CUT_BUFFER: (&str, usize) = ("\"...", 256);
 
-/// A text of this length may have been cut within a secret before it is masked.
+/// What squall leaves where it has cut a quotation.
+const CUT: char = '…';
+/// A text of this length may have been cut within a secret without that mark.
 const CUT_TEXT_BYTES: usize = 200;
 
 /// The values to overwrite, in all their spellings.
@@ -156,6 +158,27 @@ impl Mask {
         starts.find(|start| begins_secret(&bytes[*start..])).map(|start| start..bytes.len())
     }
 
+    /// The length of the end of a secret at the beginning of `bytes`.
+    fn rest_of_secret(&self, bytes: &[u8]) -> Option<usize> {
+        let first = bytes.get(..BYTES_MIN)?;
+        let finder = memchr::memmem::Finder::new(first);
+        let rests = self.patterns.keys().flat_map(|it| finder.find_iter(it).map(move |at| &it[at..]));
+        rests.filter(|rest| bytes.starts_with(rest)).map(<[u8]>::len).max()
+    }
+
+    /// The places of the parts of secrets on both sides of the cuts in a text.
+    fn cut_places(&self, text: &str) -> Vec<Range<usize>> {
+        let mut found = Vec::new();
+        for (at, mark) in text.match_indices(CUT).filter(|_| !self.is_empty()) {
+            let after = text[at + mark.len()..].trim_start();
+            let start = text.len() - after.len();
+            found.extend(self.cut_secret(text[..at].trim_end().as_bytes()));
+            found.extend(self.rest_of_secret(after.as_bytes()).map(|length| start..start + length));
+        }
+        found.extend(self.cut_secret(text.as_bytes()).filter(|_| text.len() >= CUT_TEXT_BYTES));
+        found
+    }
+
     pub fn matches(&self, bytes: &[u8]) -> bool {
         !self.places(bytes).is_empty()
     }
@@ -179,15 +202,11 @@ impl Mask {
         self.settings.iter().rev().fold(self.text(text), |text, value| text.replace(value, "*"))
     }
 
-    /// Like [`Mask::bytes`], for a text.
+    /// Like [`Mask::bytes`], for a text that may quote only a part of a secret.
     pub fn text(&self, text: &str) -> String {
         let mut bytes = text.as_bytes().to_owned();
         self.bytes(&mut bytes);
-        if text.len() >= CUT_TEXT_BYTES
-            && let Some(place) = self.cut_secret(text.trim_end_matches('…').as_bytes())
-        {
-            bytes[place].fill(b'*');
-        }
+        overwrite(&self.cut_places(text), &mut bytes, b'*');
         String::from_utf8_lossy(&bytes).into_owned()
     }
 }
@@ -252,6 +271,21 @@ mod tests {
     fn a_secret_that_a_trace_has_cut_is_masked() {
         let masked = of("TOKEN", "Tiger55abc").text(r#"write(2, "is Tiger5"..., 99) Tiger"#);
         assert_eq!(masked, r#"write(2, "is ******"..., 99) Tiger"#);
+    }
+
+    #[test]
+    fn a_passphrase_is_masked_wherever_a_quotation_cuts_it() {
+        let phrase = "walnut  crimson harbor lantern";
+        let (mask, line) = (of("DB_PASSWORD", phrase), phrase.replace("  ", " "));
+        for at in BYTES_MIN + 1..line.len() - BYTES_MIN {
+            let (start, end) = line.split_at(at);
+            for quoted in [format!("“a {start}…” b"), format!("a {start} … {end} b"), format!("a …{end}, b")]
+            {
+                let letters = mask.text(&quoted).replace(|c: char| !c.is_alphabetic(), "");
+                assert_eq!(letters, "ab", "{quoted}");
+            }
+        }
+        assert_eq!(mask.text("a walnut, … a lantern"), "a walnut, … a lantern");
     }
 
     #[test]

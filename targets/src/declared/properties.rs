@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use squall_engine::described::OWN_EXCEPTION;
 use squall_engine::recorder::Recorder;
 use squall_facts::notes::{Property, Warned, plain, warning};
-use squall_facts::{UNTESTED, Warning, Wordings};
+use squall_facts::{UNTESTED, Warning, Wordings, first_chars};
 use squall_history::{Event, Note};
 
 use crate::external::{Assertion, OwnWorkload, Report};
@@ -75,7 +75,7 @@ impl Properties {
         match wordings.number(text, WORDINGS_MAX.min(before + room)) {
             Some(number) if number == before => {
                 let text = Warning::OwnException(&format!("{place} counts as an outage: {text}")).to_string();
-                self.note(OWN_EXCEPTION, text.chars().take(DETAILS_CHARS_MAX).collect(), Json::Null);
+                self.note(OWN_EXCEPTION, first_chars(&text, DETAILS_CHARS_MAX), Json::Null);
             }
             None if !self.has_omitted_exception.swap(true, Ordering::Relaxed) => self.warn(format!(
                 "{UNTESTED}whether further kinds of exceptions are outages; raise `Fail` or `Info` for the quoted ones to see them"
@@ -112,7 +112,7 @@ impl Properties {
         let history = locked(&self.history);
         let named = operations.iter().filter_map(|index| history.get(*index)).take(OPERATIONS_MAX);
         let operations = named.map(|(invoked, _)| (invoked.process, invoked.time)).collect();
-        let details: String = details.chars().take(DETAILS_CHARS_MAX).collect();
+        let details = first_chars(details, DETAILS_CHARS_MAX);
         let state =
             holds.map_or("could not be evaluated", |holds| if holds { "is true" } else { "is false" });
         let property =

@@ -97,7 +97,7 @@ pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
 /// Masks the texts of a document that squall reads again, such as requests or the names of files. Its keys must stay.
 fn document(path: &Path, mask: &Mask) -> io::Result<()> {
     let bytes = fs::read(path)?;
-    if !mask.matches(&bytes) {
+    if !mask.matches(&bytes) && str::from_utf8(&bytes).is_ok_and(|text| mask.text(text) == text) {
         return Ok(());
     }
     // A kill may have cut it.

@@ -33,7 +33,25 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 182] = [
+const NIGHTLY: [(&str, &str, &str); 192] = [
+    ("coloured_states", "1-2", "twist=two-leaders state=console colours=yes"),
+    ("thread_of_a_case_in_rust", "2", "twist=case-checks-in-a-thread-of-rust trial=run"),
+    (
+        "shown_output_of_cargo",
+        "1",
+        "twist=loses report=cargo way=commands cargo-flags=--show-output trial=run",
+    ),
+    ("cut_passphrase", "1-2", "twist=loses secret=yes secret-value=phrase secret-place=.env trial=run"),
+    ("worded_os_error", "1", "twist=worded-os-error"),
+    ("silent_writer", "1", "twist=engine-stops-silently"),
+    ("last_words_beside_trouble", "1", "twist=engine-complains-before-it-stops"),
+    ("listed_assertion_of_success", "1", "twist=engine-asserts-on-error asserts-success=yes"),
+    ("refusal_beside_a_booking_in_go", "1-2", "twist=loses way=own package=go notifies=yes apps=3 trial=run"),
+    (
+        "refusal_beside_a_booking_in_javascript",
+        "1-2",
+        "twist=loses way=own package=node notifies=yes apps=3 trial=run",
+    ),
     ("own_error_in_go", "1-2", "twist=own-exception package=go"),
     ("replay_without_a_digest", "1", "twist=diverged-digest-is-renamed"),
     ("refusal_beside_a_booking", "1-3", "twist=loses way=own package=python notifies=yes apps=3 trial=run"),

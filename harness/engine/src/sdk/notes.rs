@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use squall_checkers::run::Assertions;
 use squall_cluster::sdk::Piece;
+use squall_facts::first_chars;
 use squall_facts::notes::{SdkAssertion, SdkEvent, SdkTotals};
 use squall_history::Note;
 
@@ -51,13 +52,9 @@ struct Guidance {
     sets: BTreeSet<String>,
 }
 
-fn cut(text: &str, chars: usize) -> String {
-    text.char_indices().nth(chars).map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
-}
-
 fn shown(details: &Json) -> String {
     let is_empty = details.is_null() || details.as_object().is_some_and(|object| object.is_empty());
-    if is_empty { String::new() } else { cut(&details.to_string(), DETAILS_CHARS) }
+    if is_empty { String::new() } else { first_chars(&details.to_string(), DETAILS_CHARS) }
 }
 
 impl Notes {
@@ -98,13 +95,13 @@ impl Notes {
             Message::Assertion(assertion) => self.assertion(node, assertion),
             Message::Score { name, score } => self.guide(&name, now, score, None),
             Message::Flags { name, set, score } => self.guide(&name, now, score, Some(&set.join(", "))),
-            Message::Sdk(sdk) => self.once(Assertions::SDK, Some(node), cut(&sdk, NAME_CHARS)),
+            Message::Sdk(sdk) => self.once(Assertions::SDK, Some(node), first_chars(&sdk, NAME_CHARS)),
             Message::Complaint(text) => {
-                self.warn(Some(node), format!("an SDK reports: {}", cut(&text, NAME_CHARS)))
+                self.warn(Some(node), format!("an SDK reports: {}", first_chars(&text, NAME_CHARS)))
             }
-            Message::Event { name, details } => self.event(node, &cut(&name, NAME_CHARS), &details),
+            Message::Event { name, details } => self.event(node, &first_chars(&name, NAME_CHARS), &details),
             Message::Unreadable { text, may_be_violation: true } => {
-                let text = format!("an assertion on {node} cannot be read: {}", cut(&text, 200));
+                let text = format!("an assertion on {node} cannot be read: {}", first_chars(&text, 200));
                 self.once(Assertions::LOST, Some(node), text);
             }
             Message::Unreadable { .. } => {
@@ -117,7 +114,7 @@ impl Notes {
     fn assertion(&mut self, node: &str, assertion: Assertion) {
         let Assertion { kind, name, holds, location, function, details } = assertion;
         let (key, is_violation) =
-            ((kind, cut(&name, NAME_CHARS)), holds == Some(false) && kind != "sometimes");
+            ((kind, first_chars(&name, NAME_CHARS)), holds == Some(false) && kind != "sometimes");
         let is_new = !self.properties.contains_key(&key);
         if is_new && self.properties.len() >= PROPERTIES_MAX * (1 + usize::from(is_violation)) {
             let text = format!(
@@ -134,7 +131,8 @@ impl Notes {
         });
         if is_recorded {
             let state = holds.map_or("is declared", |holds| if holds { "is true" } else { "is false" });
-            let (location, function) = (&cut(&location, NAME_CHARS), &cut(&function, NAME_CHARS));
+            let (location, function) =
+                (&first_chars(&location, NAME_CHARS), &first_chars(&function, NAME_CHARS));
             let fact =
                 SdkAssertion { kind, name: &name, holds, location, function, details: &shown(&details) };
             self.waiting.push(fact.note(Some(node), format!("{kind} `{name}` {state}")));
@@ -158,7 +156,7 @@ impl Notes {
     }
 
     fn guide(&mut self, name: &str, now: u64, score: f64, set: Option<&str>) {
-        let name = cut(name, NAME_CHARS);
+        let name = first_chars(name, NAME_CHARS);
         if self.guidance.len() >= GUIDANCE_MAX && !self.guidance.contains_key(&name) {
             return;
         }
@@ -167,7 +165,7 @@ impl Notes {
         if score > guidance.best {
             (guidance.best, guidance.at) = (score, now);
         }
-        if let Some(set) = set.map(|set| cut(set, NAME_CHARS))
+        if let Some(set) = set.map(|set| first_chars(set, NAME_CHARS))
             && guidance.sets.len() < SETS_MAX
             && guidance.sets.insert(set.clone())
         {

@@ -80,7 +80,7 @@ impl Deployment {
     }
 
     fn warn_once(&self, what: &str, kind: &str, line: &str) {
-        let line = String::from_iter(line.trim().chars().take(LINE_CHARS_MAX));
+        let line = squall_facts::first_chars(line.trim(), LINE_CHARS_MAX);
         let mut told = self.told.errors.lock().unwrap_or_else(PoisonError::into_inner);
         if told.len() <= WARNINGS_MAX && told.insert(Panic::default().message(&line)) {
             let text = match told.len() > WARNINGS_MAX {

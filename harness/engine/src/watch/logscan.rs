@@ -7,6 +7,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
+use squall_facts::first_chars;
 use squall_facts::notes::{LogLine, Panic};
 use squall_history::Note;
 
@@ -123,11 +124,11 @@ fn within(line: &str) -> Option<String> {
             Vec::from_iter(all.into_iter().map(|(_, text)| text)).join(": ")
         }
         Err(_) if line.chars().count() > TEXT_CHARS_MAX => {
-            Vec::from_iter(line.split_whitespace()).rchunks(LAST_WORDS).next()?.join(" ")
+            format!("… {}", Vec::from_iter(line.split_whitespace()).rchunks(LAST_WORDS).next()?.join(" "))
         }
         Err(_) => return None,
     };
-    (!said.is_empty()).then(|| said.chars().take(TEXT_CHARS_MAX).collect())
+    (!said.is_empty()).then(|| first_chars(&said, TEXT_CHARS_MAX))
 }
 
 /// Collects the first lines of the errors and sentences in a JSON log line, at any depth, each with its rank. Other texts are values.
@@ -185,7 +186,7 @@ fn sequel(line: &str, path: &Path, offset: u64) -> Option<(String, Option<String
     // A logger that prefixes each line hides where the frames end.
     let message = lines.next().filter(|_| is_rust || !frames.is_empty())?;
     let function = frames.iter().rev().find_map(|frame| frame.strip_prefix("  File ")?.rsplit_once(", in "));
-    Some((message.chars().take(TEXT_CHARS_MAX).collect(), function.map(|(_, name)| name.to_owned())))
+    Some((first_chars(&message, TEXT_CHARS_MAX), function.map(|(_, name)| name.to_owned())))
 }
 
 /// The exception or the message that a logger has written at `offset`, below the line of its record.
@@ -193,7 +194,7 @@ fn attached(file: &File, path: &Path, offset: u64) -> Option<(String, Option<Str
     let mut bytes = [0; TEXT_CHARS_MAX];
     let length = file.read_at(&mut bytes, offset).ok()?;
     let next = bytes[..length].split(|byte| *byte == b'\n').next()?;
-    let text = String::from_utf8_lossy(next);
+    let text = String::from_utf8_lossy(next) + if next.len() == TEXT_CHARS_MAX { "…" } else { "" };
     let class = text.split([':', ' ']).next()?.trim_end();
     let is_exception =
         ["Exception", "Error"].iter().any(|end| class.len() > end.len() && class.ends_with(end));
@@ -216,7 +217,7 @@ pub struct Place {
 
 /// What a line with trouble becomes.
 pub fn trouble(node: &str, text: &str, time: u64, data: BTreeMap<String, Json>) -> Note {
-    let text = text.trim_end().chars().take(TEXT_CHARS_MAX).collect();
+    let text = first_chars(text.trim_end(), TEXT_CHARS_MAX);
     Note { time, kind: Panic::KIND.into(), node: Some(node.to_owned()), text, data }
 }
 

@@ -4,24 +4,23 @@ use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
+use squall_cluster::Node;
 use squall_facts::notes::warning;
-use squall_facts::{UNTESTED, without_colours};
+use squall_facts::{UNTESTED, first_words, without_colours};
 use squall_history::Note;
 
 use super::logscan;
 use crate::Deployment;
 use crate::protocol::LogPattern;
 
-/// How far below a data directory logs are looked for, how many entries of a folder are, and how much of a file is read.
+/// How far below a data directory logs are looked for.
 const FOLDERS_DEEP: usize = 3;
-const ENTRIES_MAX: usize = 1000;
-const BYTES_MAX: u64 = 8 << 20;
-const QUOTED_CHARS: usize = 200;
+/// A file is read in pieces of this size, and so is a longer line.
+const PIECE_BYTES: usize = 1 << 20;
 
 /// The files below `folder` whose names are those of logs.
 fn likely_logs(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
-    let mut entries =
-        Vec::from_iter(std::fs::read_dir(folder).into_iter().flatten().flatten().take(ENTRIES_MAX));
+    let mut entries = Vec::from_iter(std::fs::read_dir(folder).into_iter().flatten().flatten());
     entries.sort_by_key(std::fs::DirEntry::file_name);
     for entry in entries {
         let (Ok(kind), name) = (entry.file_type(), entry.file_name().to_string_lossy().into_owned()) else {
@@ -44,66 +43,73 @@ fn likely_logs(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// Whether a line has the text in another case. Capitals are chosen to match a level, and not the word in a sentence.
-fn has_in_other_case(line: &str, text: &str) -> bool {
-    let (line, word) = (line.to_lowercase(), text.to_lowercase());
-    match text.contains(char::is_lowercase) {
-        true => line.contains(&word),
-        false => {
-            let tight = line.replace([' ', '"'], "");
-            let levels =
-                ["level=", "level:", "severity=", "severity:", "lvl="].map(|key| format!("{key}{word}"));
-            line.starts_with(&format!("{word}:"))
-                || line.contains(&format!("[{word}]"))
-                || levels.iter().any(|it| tight.contains(it))
-        }
-    }
+/// Whether a line, given in lower case, has the text in any case. Capitals are chosen to match a level, and not the word in a sentence.
+fn has_in_any_case(line: &str, text: &str, word: &str) -> bool {
+    let is_level = || {
+        let tight = line.replace([' ', '"'], "");
+        let levels = ["level=", "level:", "severity=", "severity:", "lvl="].map(|key| format!("{key}{word}"));
+        line.starts_with(&format!("{word}:"))
+            || line.contains(&format!("[{word}]"))
+            || levels.iter().any(|it| tight.contains(it))
+    };
+    line.contains(word) && (text.contains(char::is_lowercase) || is_level())
 }
 
-/// The first line of a text file that `fits`. A file that cannot be read has none, because no verdict depends on this.
-fn first_line(path: &Path, fits: impl Fn(&str) -> bool) -> Option<String> {
-    let lines = BufReader::new(File::open(path).ok()?.take(BYTES_MAX)).split(b'\n').map_while(Result::ok);
-    let texts = lines.filter_map(|it| String::from_utf8(it).ok()).filter(|it| !it.contains('\0'));
-    let line = texts.map(|it| without_colours(&it)).find(|it| fits(it))?;
-    // A word that was cut may be a part of a secret.
-    let mut length = 0;
-    let words = line.split_whitespace().take_while(|word| {
-        length += word.len() + 1;
-        length <= QUOTED_CHARS
+/// The lines of a file that are text. A log that is gone has none.
+fn lines(path: &Path) -> impl Iterator<Item = String> {
+    let mut reader = File::open(path).ok().map(|it| BufReader::with_capacity(PIECE_BYTES, it));
+    let pieces = std::iter::from_fn(move || {
+        let mut line = Vec::new();
+        let length = reader.as_mut()?.take(PIECE_BYTES as u64).read_until(b'\n', &mut line).ok()?;
+        (length > 0).then_some(line)
     });
-    Some(Vec::from_iter(words).join(" "))
+    let texts = pieces.filter(|it| !it.contains(&0)).filter_map(|it| String::from_utf8(it).ok());
+    texts.map(|it| if it.contains('\u{1b}') { without_colours(&it) } else { it })
+}
+
+/// The logs of a node that its description does not list.
+fn unlisted(node: &dyn Node) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    // Other providers have their data on another machine.
+    if node.data_dir() == node.log_dir().join("data") {
+        likely_logs(node.data_dir(), FOLDERS_DEEP, &mut found);
+        let links = logscan::linked(node.log_dir());
+        found.retain(|file| links.iter().all(|(_, path, _)| path != file));
+    }
+    found
 }
 
 /// A warning for each of the `unmatched` among `all` patterns that has nearly matched.
 pub(super) fn warnings(deployment: &Deployment, all: &[LogPattern], unmatched: &[&LogPattern]) -> Vec<Note> {
-    let is_unseen = |line: &str| !all.iter().any(|it| it.is_in(line));
-    let (mut listed, mut unlisted) = (Vec::new(), Vec::new());
-    for node in deployment.nodes.iter().filter(|_| !unmatched.is_empty()) {
-        listed.extend(logscan::files(node.log_dir()).into_iter().flatten().map(|it| (node, it)));
-        // Other providers have their data on another machine.
-        if node.data_dir() == node.log_dir().join("data") {
-            let mut found = Vec::new();
-            likely_logs(node.data_dir(), FOLDERS_DEEP, &mut found);
-            let links = logscan::linked(node.log_dir());
-            found.retain(|file| links.iter().all(|(_, path, _)| path != file));
-            unlisted.extend(found.into_iter().map(|it| (node, it)));
+    let mut open = Vec::from_iter(unmatched.iter().map(|it| (&it.text, it.text.to_lowercase())));
+    let nodes = || deployment.nodes.iter().filter(|_| !unmatched.is_empty());
+    let listed = nodes().flat_map(|node| {
+        logscan::files(node.log_dir()).into_iter().flatten().map(move |log| (node, log, true))
+    });
+    let others = nodes().flat_map(|node| unlisted(&**node).into_iter().map(move |log| (node, log, false)));
+    let mut notes = Vec::new();
+    for (node, log, is_listed) in listed.chain(others) {
+        let (name, mut lines) = (node.name(), lines(&log));
+        while !open.is_empty()
+            && let Some(line) = lines.next()
+        {
+            let lower = line.to_lowercase();
+            let is_missed = |(text, word): &mut (&String, String)| match is_listed {
+                true => has_in_any_case(&lower, text, word) && !all.iter().any(|it| it.is_in(&line)),
+                false => line.contains(*text) || has_in_any_case(&lower, text, word),
+            };
+            for (text, _) in open.extract_if(.., is_missed) {
+                let line = first_words(&Vec::from_iter(line.split_whitespace()).join(" "));
+                let file = log.strip_prefix(node.data_dir()).unwrap_or(&log).display();
+                let advice = match is_listed {
+                    true => format!("another case; if that is trouble too, list it as {name} logs it"),
+                    false => format!("the file `{file}`; add that to `logs`, because on {name} it has"),
+                };
+                notes.push(warning(None, format!("{UNTESTED}`{text}` under `trouble` in {advice}: {line}")));
+            }
         }
     }
-    let miss = |pattern: &&LogPattern| {
-        let text = &pattern.text;
-        let in_other_case = listed.iter().find_map(|(node, log)| {
-            let (line, name) = (first_line(log, |it| is_unseen(it) && has_in_other_case(it, text))?, node.name());
-            Some(format!("{UNTESTED}`{text}` under `trouble` in another case; if that is trouble too, list it as {name} logs it: {line}"))
-        });
-        in_other_case.or_else(|| {
-            unlisted.iter().find_map(|(node, log)| {
-                let line = first_line(log, |it| it.contains(text) || has_in_other_case(it, text))?;
-                let (file, name) = (log.strip_prefix(node.data_dir()).ok()?.display(), node.name());
-                Some(format!("{UNTESTED}`{text}` under `trouble` in the file `{file}`; add that to `logs`, because on {name} it has: {line}"))
-            })
-        })
-    };
-    unmatched.iter().filter_map(miss).map(|text| warning(None, text)).collect()
+    notes
 }
 
 #[cfg(test)]
@@ -120,7 +126,15 @@ mod tests {
             ("Fatal: no index", "FATAL", true),
             ("done, error=nil", "ERROR", false),
         ] {
-            assert_eq!(has_in_other_case(line, text), expected, "{text} in {line}");
+            let found = has_in_any_case(&line.to_lowercase(), text, &text.to_lowercase());
+            assert_eq!(found, expected, "{text} in {line}");
         }
+    }
+
+    #[test]
+    fn a_long_log_is_read_to_its_end() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&log, "\0".repeat(9 << 20) + "\n\u{1b}[31mfatal\u{1b}[0m").unwrap();
+        assert_eq!(lines(log.path()).last().unwrap(), "fatal");
     }
 }

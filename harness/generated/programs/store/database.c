@@ -106,6 +106,11 @@ static void print_secret(void) {
     size_t length = 0;
     for (const char *it = setting("prints", ""); it[0] && it[1] && length < sizeof line - 1; it += 2)
         line[length++] = (char)((it[0] - 'a') << 4 | (it[1] - 'a'));
+    if (is("prints-an-error", "yes")) {
+        char error[2400];
+        snprintf(error, sizeof error, "ValueError: %01967d %.*s", 0, (int)length, line);
+        log_exception(error);
+    }
     line[length] = '\n';
     if (length) fwrite(line, 1, length + 1, stderr);
 }

@@ -87,7 +87,9 @@ static void bury(const char *line) {
 
 static void log_state(long commit) {
     char line[128];
-    snprintf(line, sizeof line, "%ld became %s at term %ld, commit %ld, digest %lx.\n",
+    snprintf(line, sizeof line,
+             is("colours", "yes") ? "%ld became \33[32m%s\33[0m at term \33[1m%ld\33[0m, commit %ld, digest %lx.\n"
+                                  : "%ld became %s at term %ld, commit %ld, digest %lx.\n",
              is("dates", "no") ? 0 : (long)time(NULL), leads ? "leader" : "follower", shown_term(), commit, digest());
     if (leads && is("rotation", "burst"))
         bury(line);

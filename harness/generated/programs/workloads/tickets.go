@@ -3,6 +3,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -46,8 +47,27 @@ func ask(ctx context.Context, node *squall.Node, f string, key, value any) (squa
 	return answer.Value, err
 }
 
+// notify returns the first error of its connections, although the ticket may be booked.
+func notify(ctx context.Context, role string) error {
+	for _, node := range squall.Nodes(role) {
+		link, err := node.Dial(ctx)
+		if err != nil {
+			return err
+		}
+		link.Close()
+	}
+	return nil
+}
+
 func book(ctx context.Context, node *squall.Node, op *squall.Op) (any, error) {
+	notified := make(chan error, 1)
+	if has("notifies=yes") {
+		go func() { notified <- notify(ctx, node.Role) }()
+	} else {
+		notified <- nil
+	}
 	answer, err := ask(ctx, node, "add", 0, op.Value)
+	err = cmp.Or(<-notified, err)
 	if err != nil || !has("careless=own-exception") {
 		return answer, err
 	}
@@ -76,6 +96,10 @@ func audit(ctx context.Context, node *squall.Node, history squall.History) error
 	isRight := len(stored) == len(list)
 	for _, op := range history.Of("book", squall.OK) {
 		isRight = isRight && stored[op.Value]
+	}
+	if has("notifies=yes") {
+		isBooked := slices.ContainsFunc(history.Of("book", squall.Failed), func(op *squall.Op) bool { return stored[op.Value] })
+		squall.Always(ctx, "a refused ticket is not booked", !isBooked, "")
 	}
 	if has("careless=plain-assert") && !isRight {
 		return errors.New("not true: " + rule)

@@ -1,7 +1,7 @@
 // Books tickets and audits them. Arguments are NAME=VALUE; `careless` names a mistake of the test's author.
 const { randomInt } = require("node:crypto");
 const { readFileSync } = require("node:fs");
-const { Fail, Info, always, workload } = require("squall");
+const { Fail, Info, always, nodes, workload } = require("squall");
 
 const settings = Object.fromEntries(
   process.argv.slice(2).map((argument) => argument.split("=")),
@@ -57,13 +57,23 @@ async function audit(node, history) {
   } else if (!settings.careless) {
     always(RULE, isRight);
   }
+  if (settings.notifies === "yes") {
+    const failed = history.of("book", "fail");
+    always(
+      "a refused ticket is not booked",
+      failed.every((op) => !stored.has(op.value)),
+    );
+  }
   always("the audit has ended", true);
 }
 
 const shop = workload();
 if (settings.own === "yes") {
   shop.operation("book", { value: (draw) => draw.unique }, async (node, op) => {
-    await ask(node, "add", op);
+    // The ticket may be booked, even if one of the other connections is refused.
+    const others = settings.notifies === "yes" ? nodes(node.role) : [];
+    const notices = others.map(async (it) => (await it.socket()).destroy());
+    await Promise.all([ask(node, "add", op), ...notices]);
     if (settings.careless === "cleanup-fails") {
       const isLost = !(await ask(node, "read")).includes(op.value);
       using _ = {

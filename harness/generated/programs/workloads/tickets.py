@@ -61,6 +61,8 @@ def book(shop: Shop, op: squall.Op) -> None:
         raise Lost(op.value)
     if CARELESS == "file-is-not-found" and op.value not in shop.ask("set", "read"):
         raise FileNotFoundError(op.value)
+    if CARELESS == "worded-os-error" and op.value not in shop.ask("set", "read"):
+        raise OSError(f"ticket {op.value} is lost")
     if CARELESS in ("cleanup-fails", "cleanup-fails-after-a-lookup"):
         is_booked = False
         tickets = shop.ask("set", "read")

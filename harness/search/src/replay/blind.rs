@@ -1,6 +1,8 @@
 //! Whether a run that lacks a failure could have shown it. A change may also blind the check, or turn the failure into one that is tolerated.
 
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 
 use squall_checkers::run::{Invariants, LogScan};
@@ -52,17 +54,15 @@ fn logs(dir: &Path) -> BTreeSet<String> {
 
 /// The name of a file below `folder` that looks like a log and has one of these lines.
 fn file_with(lines: &BTreeSet<u64>, folder: &Path, depth: usize) -> Option<String> {
-    const BYTES_MAX: u64 = 8 << 20;
     entries(folder).into_iter().find_map(|path| {
         let (about, name) = (path.symlink_metadata().ok()?, path.file_name()?.to_string_lossy().into_owned());
         if about.is_dir() {
             return file_with(lines, &path, depth.checked_sub(1)?);
         }
-        let is_log = about.is_file()
-            && about.len() <= BYTES_MAX
-            && ["log", "out", "err", ".txt"].iter().any(|it| name.contains(it));
-        let bytes = is_log.then(|| std::fs::read(&path).ok())??;
-        String::from_utf8_lossy(&bytes).lines().any(|line| lines.contains(&template(line))).then_some(name)
+        let is_log = about.is_file() && ["log", "out", "err", ".txt"].iter().any(|it| name.contains(it));
+        let mut all =
+            BufReader::new(is_log.then(|| File::open(&path).ok())??).split(b'\n').map_while(Result::ok);
+        all.any(|line| lines.contains(&template(&String::from_utf8_lossy(&line)))).then_some(name)
     })
 }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use squall_cluster::Exit;
 use squall_cluster::processes::ChildCrash;
 use squall_engine::protocol::LogPattern;
+use squall_facts::first_words;
 
 use super::execute::{Ended, Execution};
-use super::outcome::first_words;
 
 /// The signals that only a bug sends, by their numbers on both processors.
 const FAULTS: [(i32, &str); 4] = [(4, "SIGILL"), (7, "SIGBUS"), (8, "SIGFPE"), (11, "SIGSEGV")];

@@ -1,6 +1,6 @@
 //! Runs `write` once, and `verify` on each state in which a crash can leave its files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -63,13 +63,15 @@ pub(super) struct Crashes<'a> {
     properties: Properties,
     write: TestCommand,
     verify: TestCommand,
+    rules: Rules,
     may_lose: Option<MayLose>,
     trouble: Vec<LogPattern>,
     /// See [`collapse::bug`].
     usual_reports: Mutex<BTreeSet<&'static str>>,
     /// See [`stops::read`].
     usual_messages: Mutex<BTreeSet<String>>,
-    unexplained: Mutex<Wordings>,
+    /// The messages that were quoted, for each command.
+    unexplained: Mutex<BTreeMap<String, Wordings>>,
     deaths: Mutex<Deaths>,
 }
 
@@ -94,6 +96,7 @@ impl<'a> Crashes<'a> {
         };
         Crashes {
             properties: Properties::new(executor.on.recorder.clone()),
+            rules: Rules::of(executor.test),
             may_lose: MayLose::of(&*executor.on.target),
             trouble: executor.on.target.log_patterns(),
             usual_reports: Mutex::default(),
@@ -121,7 +124,7 @@ impl<'a> Crashes<'a> {
     /// Takes note of the last command, which nothing has disturbed.
     fn learn_usual(&self, execution: &Execution) {
         self.usual_reports().extend(collapse::reports(execution));
-        self.usual_messages().extend(stops::gists(&Rules::of(self.executor.test), execution));
+        self.usual_messages().extend(stops::gists(&self.rules, execution));
         let Deaths { of_last_command, usual, .. } = &mut *self.deaths();
         for death in of_last_command.iter().filter(|it| usual.insert((*it).clone())) {
             self.properties
@@ -131,7 +134,7 @@ impl<'a> Crashes<'a> {
 
     /// There is no network, so an error such as `EOFError` is no outage.
     fn hidden(&self, execution: &Execution) -> Option<(Hidden, String)> {
-        let (weight, message) = hidden::worst(&Rules::of(self.executor.test), execution, &[])?;
+        let (weight, message) = hidden::worst(&self.rules, execution, &[])?;
         let weight = match weight {
             Hidden::Outage => Hidden::Death,
             // Nothing is worth trying again on files that no longer change.
@@ -250,10 +253,17 @@ impl<'a> Crashes<'a> {
         let is_hung = execution.ended == Ended::TimedOut;
         let bug = collapse::bug(&execution, &self.usual_reports()).or_else(|| self.unusual_death());
         let has_aborted = collapse::has_aborted(&execution, &self.deaths().crashes);
-        let rules = Rules::of(self.executor.test);
-        let mut all = stops::read(&rules, &execution, &self.usual_messages(), *name == self.verify.name);
-        all.sort();
-        let said = all.last();
+        let trouble = collapse::trouble(&execution, &self.trouble);
+        let all = stops::read(&self.rules, &execution, &self.usual_messages());
+        for said in all.iter().filter(|_| bug.is_none()) {
+            match said {
+                // The warning of an abort says enough.
+                Said::Unexplained(message) if message.is_empty() && has_aborted => {}
+                Said::Unexplained(message) => self.warn_of_unexplained(name, message, words, told),
+                _ => {}
+            }
+        }
+        let said = all.iter().max();
         if let Some(Said::Suspect(message)) = &said
             && told.insert(name.clone())
         {
@@ -272,17 +282,10 @@ impl<'a> Crashes<'a> {
                 format!("SIGABRT, {}", execution.summary()),
             ),
             // As in a cluster, a program may give up with such a line when its disk fails.
-            None => match collapse::trouble(&execution, &self.trouble) {
-                Some(trouble) => (false, format!("`{name}` was in trouble after a disk error"), trouble),
-                None => {
-                    for said in &all {
-                        if let Said::Unexplained(message) = said {
-                            self.warn_of_unexplained(name, message, words);
-                        }
-                    }
-                    return Ok(Outcome::Passed);
-                }
-            },
+            None if let Some(trouble) = trouble => {
+                (false, format!("`{name}` was in trouble after a disk error"), trouble)
+            }
+            None => return Ok(Outcome::Passed),
         };
         let details = format!("{details}. {words}");
         match told.insert(title.clone()) {
@@ -296,10 +299,17 @@ impl<'a> Crashes<'a> {
     }
 
     /// Quotes each kind of error once. `words` tell the disk error that preceded it.
-    fn warn_of_unexplained(&self, name: &str, message: &str, words: &str) {
+    fn warn_of_unexplained(&self, name: &str, message: &str, words: &str, told: &mut BTreeSet<String>) {
         let mut quoted = self.unexplained.lock().unwrap_or_else(PoisonError::into_inner);
+        let quoted = quoted.entry(name.to_owned()).or_default();
         let next = quoted.count();
-        if quoted.number(message, SYMPTOMS_MAX) == Some(next) {
+        let number = quoted.number(message, SYMPTOMS_MAX);
+        if number.is_none() && told.insert(format!("further messages of {name}")) {
+            self.properties.warn(format!(
+                "{UNTESTED}the further messages with which `{name}` stops after a disk error, such as “{message}”; list the \
+                 quoted ones under `outage` or `wrong_answer` to see them"
+            ));
+        } else if number == Some(next) {
             let what = match message {
                 "" => "without a message; let it print the disk's error, or what it has missed".to_owned(),
                 _ => format!(

@@ -10,10 +10,11 @@ use squall_cluster::{Exit, Node, Output, Program};
 use squall_engine::described::{COMMANDS, TestLinks};
 use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error, Operation, Stop};
+use squall_facts::first_words;
 use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 
 use super::evidence::{Disturbance, Failures, Timeline, Watcher};
-use super::outcome::{Reader, Traces, first_words};
+use super::outcome::{Reader, Traces};
 use super::plan::{Kind, TestCommand};
 use super::reporters::Reporters;
 use super::settings::TestOf;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use squall_facts::first_words;
 use squall_facts::notes::Property;
 
 use super::execute::Execution;
-use super::outcome::first_words;
 use super::suite::{Case, Cause};
 
 /// The number of different failures of one command that are told apart, and that of their further lines.

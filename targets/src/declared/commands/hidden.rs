@@ -9,18 +9,22 @@ use regex_lite::Regex;
 use squall_engine::Deployment;
 use squall_engine::described::UNTESTED;
 use squall_facts::details::{LoggedError, Uncaught, Victim};
+use squall_facts::first_words;
 
 use super::execute::Execution;
 use super::judge::FINALLY;
 use super::loading::{is_of_shell, lacks_operator, lacks_program};
-use super::outcome::first_words;
 use super::plan::{Kind, TestCommand};
-use super::suite::{Case, Cause, Rules, Sign, State, logged_errors, reports_signal};
+use super::suite::{
+    Case, Cause, Intent, Rules, Sign, State, hides_successes, intent, logged_errors, reports_signal,
+};
 use crate::declared::properties::Properties;
 
 /// From the least suspicious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Hidden {
+    /// `cargo test` may have kept a panic to itself.
+    Captured,
     /// A case of Python has returned a value, which may be the result of a check.
     Returned,
     /// An outage has ended a thread or a process.
@@ -41,7 +45,7 @@ impl Hidden {
     /// What has happened, if it leaves the run without a verdict.
     pub fn doubt(self) -> Option<&'static str> {
         match self {
-            Hidden::Outage | Hidden::Error | Hidden::Returned | Hidden::Caught => None,
+            Hidden::Captured | Hidden::Outage | Hidden::Error | Hidden::Returned | Hidden::Caught => None,
             Hidden::Unawaited => Some("the body of a test case had not run"),
             Hidden::Failure => Some("it had printed a failure"),
             Hidden::Death => Some("a thread or a process of it had died"),
@@ -74,7 +78,8 @@ fn begins_in(report: &str, script: &str) -> bool {
 pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Option<(Hidden, String)> {
     let withheld = execution.withheld.iter().map(|it| (&it.text, it.has_died));
     let texts = withheld.chain([(&execution.whole, false)]);
-    texts.filter_map(|(text, has_died)| worst_in(text, has_died, rules, execution, cases)).max()
+    let worst = texts.filter_map(|(text, has_died)| worst_in(text, has_died, rules, execution, cases)).max();
+    worst.or_else(|| hides_successes(&execution.whole).then(|| (Hidden::Captured, String::new())))
 }
 
 /// The same for one text. With `has_died`, its error has ended a check whatever its heading says.
@@ -86,7 +91,8 @@ fn worst_in(
     cases: &[Case],
 ) -> Option<(Hidden, String)> {
     // A runner prints the names of its cases, and the assertions of attempts that it repeats.
-    let names = cases.iter().flat_map(|it| it.name.split(['.', ':', '/']));
+    let names =
+        cases.iter().flat_map(|it| it.name.trim_end_matches(" - should panic").split(['.', ':', '/']));
     let matching_names = Vec::from_iter(names.filter(|it| rules.names_wrong_answer(it)));
     let is_unjudged = |message: &str| {
         reports_assertion(message) && (cases.is_empty() || !message.contains("AssertionError"))
@@ -110,6 +116,9 @@ fn worst_in(
         reports.iter().filter_map(|LoggedError { error: Uncaught { message, is_outage }, ended, span }| {
             let is_fatal = has_died || *ended != Victim::Nothing || reports_signal(message);
             let weight = match weigh(message, *is_outage, is_fatal)? {
+                weight if let Some(intent) = intent(&output[span.clone()], output) => {
+                    (intent == Intent::Possible).then_some(weight.min(Hidden::Error))?
+                }
                 // A script that exits with 0 has caught its own exception.
                 Hidden::Death
                     if *ended == Victim::Process
@@ -129,9 +138,12 @@ fn worst_in(
         let start = end;
         end += line.len();
         let line = line.trim_end();
-        let is_in_report = || reports.iter().any(|it| it.span.contains(&start));
-        let is_failure = rules.names_wrong_answer(line) && !matching_names.iter().any(|it| line.contains(it))
-            || reports_assertion(line) && !is_in_report();
+        let report = || reports.iter().find(|it| it.span.contains(&start));
+        let is_intended = || report().is_some_and(|it| intent(&output[it.span.clone()], output).is_some());
+        let is_failure = rules.names_wrong_answer(line)
+            && !matching_names.iter().any(|it| line.contains(it))
+            && !is_intended()
+            || reports_assertion(line) && report().is_none();
         (is_failure && !line.starts_with('+')).then(|| (first_words(line.trim_start()), false))
     });
     let absent = output
@@ -229,6 +241,10 @@ impl Told {
                  let `outage` under `test` match it, and `wrong_answer` not"
             );
             properties.record(FINALLY, &format!("a part of {name}"), None, &why, &[]);
+        } else if *weight == Hidden::Captured {
+            properties.warn(format!(
+                "{UNTESTED}panics of threads and tasks that `{name}` captures from its passing cases; add `-- --show-output` to `cargo test`"
+            ));
         } else if *weight == Hidden::Returned {
             properties
                 .warn(format!("{UNTESTED}what a case of `{name}` returns ({message}); use an assertion"));
@@ -257,6 +273,37 @@ mod tests {
         };
         assert_eq!(weigh(returned.to_owned()), Some(Hidden::Returned));
         assert_eq!(weigh(format!("{returned}\nit failed\n{logged}")), weigh(format!("it failed\n{logged}")));
+    }
+
+    #[test]
+    fn only_a_marked_case_of_rust_may_panic() {
+        let rules = Rules::of(&TestOf { wrong_answer: vec!["lost".to_owned()], ..TestOf::default() });
+        for (result, thread, expected) in [
+            ("test a - should panic ... ok", "a", None),
+            ("test a - should panic ... ok", "<unnamed>", Some(Hidden::Death)),
+            ("test a ... ok", "a", Some(Hidden::Death)),
+            (".", "a", Some(Hidden::Error)),
+            (".", "<unnamed>", Some(Hidden::Death)),
+        ] {
+            let whole = format!(
+                "{result}\n\nsuccesses:\n\n---- a stdout ----\n\nthread '{thread}' (7) panicked at t.rs:1:2:\nassertion failed: lost\n"
+            );
+            let execution =
+                Execution { whole, ..Execution::new(Ended::Passed, String::new(), String::new(), None) };
+            assert_eq!(worst(&rules, &execution, &[]).map(|it| it.0), expected, "{result} {thread}");
+        }
+    }
+
+    #[test]
+    fn the_captured_output_of_rust_is_named() {
+        for (before, passed, expected) in
+            [("", 2, Some(Hidden::Captured)), ("successes:", 2, None), ("", 0, None)]
+        {
+            let whole = format!("{before}\ntest result: ok. {passed} passed; 0 failed\n");
+            let execution =
+                Execution { whole, ..Execution::new(Ended::Passed, String::new(), String::new(), None) };
+            assert_eq!(worst(&Rules::of(&TestOf::default()), &execution, &[]).map(|it| it.0), expected);
+        }
     }
 
     #[test]

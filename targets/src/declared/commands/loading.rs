@@ -2,9 +2,9 @@
 
 use squall_cluster::Exit;
 use squall_facts::details::Uncaught;
+use squall_facts::first_words;
 
 use super::execute::{Ended, Execution};
-use super::outcome::first_words;
 use super::suite::{Case, Cause, Sign, uncaught};
 
 /// How runtimes say that a script, a module or a class is missing.

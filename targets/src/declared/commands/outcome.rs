@@ -4,17 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use squall_cluster::Exit;
+use squall_facts::first_words;
 
 use super::evidence::weigh;
 use super::execute::{Ended, Execution};
+use super::reporters::Withheld;
 use super::reports::Report;
 use super::settings::TestOf;
 use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
 
-/// How many failed cases an excerpt quotes, and how many lines and characters of each.
+/// How many failed cases an excerpt quotes, and how many lines of each.
 const QUOTED: usize = 3;
 const QUOTED_LINES: usize = 16;
-const LINE_CHARS: usize = 300;
 /// Providers keep no more of a stream, and the rest may have had a wrong answer.
 const STREAM_BYTES_MAX: usize = 16 << 20;
 
@@ -76,6 +77,10 @@ impl Reader {
         if !traces.reports.is_empty() {
             // The files name the same cases in another way.
             cases = traces.reports.iter().flat_map(Report::cases).collect();
+            // A runner may put the output of its cases only there.
+            let printing = cases.iter().filter(|it| it.state == State::Passed && !it.output.is_empty());
+            let unseen = printing.map(|it| Withheld { text: it.output.clone() + "\n", has_died: false });
+            execution.withheld.extend(unseen);
         }
         let mut cases = suite::with_reported(&traces.reported, cases);
         execution.whole =
@@ -233,12 +238,4 @@ fn filled(lines: &[&str]) -> Vec<String> {
         }
     }
     all
-}
-
-/// A line that is cut between words, so that no part of a secret is left.
-pub(super) fn first_words(line: &str) -> String {
-    match line.char_indices().nth(LINE_CHARS) {
-        Some((at, _)) => format!("{} …", line[..at].rsplit_once(' ').map_or("", |(words, _)| words)),
-        None => line.to_owned(),
-    }
 }

@@ -18,6 +18,7 @@ macro_rules! files {
 }
 
 const FILES: &[(&str, &str)] = files!(
+    "cargo/run.sh",
     "go/exec.sh",
     "go/framed.pl",
     "go/marks.pl",

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use squall_cluster::Exit;
 use squall_facts::details::{LoggedError, Uncaught};
+use squall_facts::first_words;
 
 use super::execute::{Ended, Execution};
 use super::hidden::counts_nothing;
-use super::outcome::first_words;
 use super::suite::{self, Case, Cause, Rules, Sign, logged_errors};
 
 /// How programs and runtimes word the errors that squall injects, in lower case.
@@ -105,13 +105,7 @@ fn errors(output: &str, usual: &BTreeSet<String>, has_failed: bool) -> Vec<Strin
 }
 
 /// All that speaks against a command that ran during a disk error. `usual` are the [`gists`] of undisturbed commands.
-/// A writer may stop without a word, but that may be how a verifier reports a loss.
-pub(super) fn read(
-    rules: &Rules,
-    execution: &Execution,
-    usual: &BTreeSet<String>,
-    is_verifier: bool,
-) -> Vec<Said> {
+pub(super) fn read(rules: &Rules, execution: &Execution, usual: &BTreeSet<String>) -> Vec<Said> {
     let exit = if let Ended::Failed(exit) = execution.ended { Some(exit) } else { None };
     let quoted = |message: &str| first_words(message.lines().next().unwrap_or_default());
     let by_code = exit.and_then(|exit| rules.cause(&[], Some(exit)));
@@ -144,7 +138,7 @@ pub(super) fn read(
         Some(Cause::WrongAnswer) if is_chosen && rules.lists_codes() => {
             Some(Said::Suspect(execution.how.clone()))
         }
-        None if is_silent && is_verifier => Some(Said::Unexplained(String::new())),
+        None if is_silent => Some(Said::Unexplained(String::new())),
         _ => None,
     });
     let messages = suite::messages(&execution.whole);
@@ -186,8 +180,7 @@ mod tests {
         let ended = if code == 0 { Ended::Passed } else { Ended::Failed(Exit::Code(code)) };
         let execution =
             Execution { whole: output.into(), ..Execution::new(ended, String::new(), String::new(), None) };
-        let said =
-            read(&Rules::of(&test), &execution, &usual, true).into_iter().max().map(|it| format!("{it:?}"));
+        let said = read(&Rules::of(&test), &execution, &usual).into_iter().max().map(|it| format!("{it:?}"));
         said.unwrap_or_default().split('(').next().unwrap().to_owned()
     }
 

@@ -289,7 +289,10 @@ impl Suite {
             // That process never answers again.
             self.open_on("server");
             for exception in ["sql", "unchecked", "wrapped", "cut"] {
-                assert_eq!(self.act("end", exception)["type"], "info", "{exception}");
+                let answer = self.act("end", exception);
+                let may_be_check = ["sql", "unchecked"].contains(&exception);
+                assert_eq!(answer["type"], "info", "{exception}");
+                assert_eq!(answer["meta"]["raised_in"].is_string(), may_be_check, "{answer}");
             }
             mistakes.extend([
                 ("set", "not JSON"),

@@ -32,6 +32,9 @@ pub fn tests() -> Vec<Test> {
         clusters("the_javascript_skeleton_needs_no_installation", without_installation)
             .needs_program("node", "nodejs"),
         Test::new("the_workloads_of_examples_are_short", workloads_are_short),
+        Test::new("java_skips_no_assert_of_a_workload", assertions_of_java)
+            .needs_program("javac", "default-jdk-headless")
+            .nightly(),
         with_its_runner("javascript", "npm", "npm"),
         with_its_runner("typescript", "npm", "npm"),
         with_its_runner("go", "go", "golang-go"),
@@ -50,6 +53,36 @@ fn without_installation() {
     // The store's path becomes a part of NODE_OPTIONS.
     let run = r#"squall run db/campaign.yaml --faults none --warm-up 0s --time-limit 2s --rate 100 --store 'a "b#%20'"#;
     typed(home.path(), run).assert(0, "Valid");
+}
+
+fn assertions_of_java() {
+    const REQUESTS: &str = r#"{"type":"hello","protocol":1,"options":{},"nodes":[{"name":"n1","address":"127.0.0.1","ports":{"client":1}}]}
+{"type":"open","process":1,"id":1,"node":"n1","host":"127.0.0.1","port":1}
+{"type":"invoke","process":1,"id":2,"on":"own","f":"act","key":null,"value":null}
+"#;
+    let home = tempfile::tempdir().expect("a folder");
+    let package = root().join("harness/java");
+    for (operation, flag, code, says) in [
+        ("assert op == null", "", 1, "add `-ea`"),
+        ("assert op == null", "-ea", 0, "AssertionError"),
+        ("Helper.check(op)", "", 0, "AssertionError"),
+    ] {
+        let source = format!(
+            r#"class Helper {{ static void check(Object op) {{ assert op == null; }} }}
+            public class Main {{ public static void main(String[] words) {{
+              var test = squall.Workload.create();
+              test.operation("act", (node, op) -> {{ {operation}; return null; }});
+              test.serve();
+            }} }}"#
+        );
+        std::fs::write(home.path().join("Main.java"), source).expect("a file");
+        let compile = format!("javac -d . -sourcepath '{}' Main.java", package.display());
+        let run = format!(
+            "{compile} && : >said && (cat requests; until grep -q .:.error said; do sleep 0.1; done) | java {flag} Main >said 2>&1; code=$?; cat said; exit $code"
+        );
+        std::fs::write(home.path().join("requests"), REQUESTS).expect("a file");
+        typed(home.path(), &run).assert(code, says);
+    }
 }
 
 /// Types the test command that `new-target` prints.

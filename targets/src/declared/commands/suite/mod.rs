@@ -3,6 +3,7 @@
 //! Every reader looks at the whole output, because one command may start several runners. A reader finds nothing in a
 //! format that is not its own.
 
+mod cargo;
 mod cause;
 mod clean_ups;
 mod go;
@@ -21,6 +22,7 @@ mod uncaught;
 use std::ops::Range;
 use std::time::Duration;
 
+pub(super) use cargo::{Intent, hides_successes, intent};
 pub(super) use cause::{Cause, Rules, Sign, names_gateway_status, names_refusal};
 pub(super) use clean_ups::CleanUps;
 pub(super) use junit::read_file as read_junit;
@@ -110,7 +112,7 @@ pub(super) fn read(stream: &[u8], other: &[u8]) -> (Vec<Case>, String) {
     let text = without_colours(&String::from_utf8_lossy(stream));
     // These two formats escape their texts, which would hide secrets from the mask.
     let (mut cases, text, rest) = go::read_events(&text);
-    let lines: Vec<&str> = rest.lines().collect();
+    let lines = cargo::without_successes(&Vec::from_iter(rest.lines()));
     for reader in [tap::read, go::read, pytest::read] {
         cases.extend(reader(&lines));
     }

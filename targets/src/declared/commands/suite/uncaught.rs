@@ -1,6 +1,7 @@
 //! Finds the panic or the uncaught exception that has ended a program. Runtimes report these with an ordinary exit code.
 
 use squall_facts::details::Uncaught;
+use squall_facts::first_chars;
 
 use super::cause::{Sign, shown_by};
 use super::message::messages;
@@ -23,7 +24,7 @@ pub(in crate::declared) fn uncaught(output: &str, code: i32) -> Option<Uncaught>
 
 pub(super) fn judged(message: &str, causes: &[String]) -> Option<Uncaught> {
     let is_outage = causes.iter().map(String::as_str).chain([message]).any(is_outage);
-    Some(Uncaught { message: message.lines().next()?.chars().take(MESSAGE_CHARS_MAX).collect(), is_outage })
+    Some(Uncaught { message: first_chars(message.lines().next()?, MESSAGE_CHARS_MAX), is_outage })
 }
 
 /// Some classes mean a bug, whatever names their message quotes. The readers of files have their own words for an early end.

@@ -22,7 +22,8 @@ prepare_cargo() {
     set -- "$@" "$folder"/.cargo/config*
     folder=${folder%/*}
   done
-  ! grep -qs '^[^#]*runner *=' "$@" ./*/.cargo/config* "${CARGO_HOME:-$HOME/.cargo}"/config* || return
+  set -- "$@" ./*/.cargo/config* ./*/*/.cargo/config* ./*/*/*/.cargo/config* "${CARGO_HOME:-$HOME/.cargo}"/config*
+  ! grep -qs '^[^#]*runner *=' "$@" || return
   chmod +x "$here/cargo/run.sh" && "$here/cargo/run.sh" true 2>/dev/null || return
   for target in X86_64_UNKNOWN_LINUX_GNU X86_64_UNKNOWN_LINUX_MUSL AARCH64_UNKNOWN_LINUX_GNU AARCH64_UNKNOWN_LINUX_MUSL; do
     name=CARGO_TARGET_${target}_RUNNER
@@ -67,7 +68,8 @@ prepare_gradle() {
 }
 
 if has go && has perl; then prepare_go; fi
-if has cargo; then prepare_cargo; fi
+# squall passes this variable on if a command names Cargo, or the project has its files.
+if has cargo && [ -n "${CARGO_HOME:-}" ]; then prepare_cargo; fi
 : "${SQUALL_USER_HOME:=$HOME}"
 if [ "${SQUALL_USER_HOME%/}" != "${HOME%/}" ] && [ -d "$SQUALL_USER_HOME/.m2" ]; then prepare_maven; fi
 if has gradle || [ -e gradlew ] || [ -d "${GRADLE_USER_HOME:-$SQUALL_USER_HOME/.gradle}" ]; then prepare_gradle; fi

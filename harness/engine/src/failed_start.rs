@@ -129,6 +129,6 @@ fn lines_at_end(host: &dyn Node, program: &str) -> Vec<String> {
     let path = host.log_dir().join(format!("{program}.log"));
     let text = logscan::tail(&path).unwrap_or_default();
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-    let clean = |line: &&str| printable(line).take(CHARS_MAX).collect();
+    let clean = |line: &&str| squall_facts::first_chars(&String::from_iter(printable(line)), CHARS_MAX);
     lines[lines.len().saturating_sub(LINES)..].iter().map(clean).collect()
 }

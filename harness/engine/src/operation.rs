@@ -108,9 +108,6 @@ impl Completion {
 const ERROR_CHARS_MAX: usize = 300;
 
 fn noted(row: Cow<'static, str>, error: String) -> Box<Meta> {
-    let error = match error.char_indices().nth(ERROR_CHARS_MAX) {
-        Some((at, _)) => format!("{}…", &error[..at]),
-        None => error,
-    };
+    let error = squall_facts::first_chars(&error, ERROR_CHARS_MAX);
     Box::new(Meta { error: Some(error), row: Some(row), ..Meta::default() })
 }

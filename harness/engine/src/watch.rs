@@ -16,6 +16,7 @@ pub(crate) mod notes;
 pub(crate) mod room;
 pub(crate) mod survived;
 pub(crate) mod test_links;
+mod text_lines;
 pub(crate) mod tolerated;
 pub(crate) mod traffic;
 pub(crate) mod twins;

@@ -1,7 +1,11 @@
 package squall;
 
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.sql.SQLException;
+import java.sql.SQLRecoverableException;
+import java.sql.SQLTransientException;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -22,6 +26,13 @@ final class Errors {
           TimeoutException.class,
           InterruptedException.class,
           CancellationException.class);
+
+  private static final List<Class<?>> OF_CONNECTIONS =
+      List.of(
+          EOFException.class,
+          InterruptedIOException.class,
+          SQLTransientException.class,
+          SQLRecoverableException.class);
 
   /** Libraries throw these for bad replies and closed connections too. */
   private static final List<Class<?>> GENERIC =
@@ -86,12 +97,13 @@ final class Errors {
     return OUTAGES.stream().anyMatch(type -> type.isInstance(error));
   }
 
-  /** A check of the user's may throw the general classes too, or its own kinds of them. */
+  /** A check of the user's may throw an exception that is about data too. */
   private static boolean namesOutage(Throwable error) {
-    boolean isGeneral =
+    boolean mayBeAboutData =
         (error instanceof IOException || error instanceof SQLException)
-            && (!isBuiltIn(error) || OUTAGES.contains(error.getClass()));
-    return isOutage(error) && !(isGeneral && Origin.isThrownByUser(error));
+            && !error.getClass().getName().startsWith("java.net.")
+            && OF_CONNECTIONS.stream().noneMatch(type -> type.isInstance(error));
+    return isOutage(error) && !(mayBeAboutData && Origin.isThrownByUser(error));
   }
 
   private static boolean isBuiltIn(Throwable error) {

@@ -1,7 +1,6 @@
 package squall;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +55,7 @@ public final class Workload<C> {
     this.connector = connector;
     Output.take();
     Thread.setDefaultUncaughtExceptionHandler((thread, error) -> Output.sendStray(error));
+    AssertStatements.require();
   }
 
   /**
@@ -119,25 +119,9 @@ public final class Workload<C> {
     Class<?> caller =
         StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE).getCallerClass();
     Origin.setWorkload(caller);
-    requireAssertions(caller);
     new Protocol<>(this, caller.getName()).serve();
     // The threads and shutdown hooks of drivers could keep the program alive.
     Runtime.getRuntime().halt(0);
-  }
-
-  /** Java skips `assert` by default, and can turn it on only for classes that it has not yet run. */
-  private static void requireAssertions(Class<?> workload) {
-    for (Class<?> type : workload.getNestMembers()) {
-      boolean asserts =
-          Arrays.stream(type.getDeclaredFields())
-              .anyMatch(field -> field.getName().equals("$assertionsDisabled"));
-      if (asserts && !type.desiredAssertionStatus()) {
-        throw new Mistake(
-            type.getName() + " uses `assert`, which Java skips; add `-ea` to the client's command");
-      }
-    }
-    String name = workload.getPackageName();
-    workload.getClassLoader().setPackageAssertionStatus(name.isEmpty() ? null : name, true);
   }
 
   private static void requireNew(String name, boolean isDefined) {

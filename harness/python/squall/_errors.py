@@ -86,12 +86,7 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     for part in _grouped(error):
         note_own_source(part, meta)
     is_built_in = type(error).__module__ == "builtins"
-    # The system's errors have a number, and a plain `OSError` without one has only its words.
-    is_worded = type(error) is OSError and error.errno is None
-    is_about_data = is_worded or isinstance(error, (FileNotFoundError, FileExistsError))
-    is_outage = (
-        is_built_in and isinstance(error, (OSError, EOFError)) and not is_about_data
-    )
+    is_outage = is_built_in and isinstance(error, EOFError)
     if is_outage or _is_network(error) or _is_network(error.__cause__):
         return
     import opcode
@@ -105,6 +100,10 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     code = last_own.tb_frame.f_code
     # A driver in C has no frames, so its errors seem to come from the line that calls it.
     is_raised = code.co_code[last_own.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
+    # An error of the system is about the network, unless it is about a file or the user's own code has raised it.
+    is_about_data = isinstance(error, (FileNotFoundError, FileExistsError))
+    if is_built_in and isinstance(error, OSError) and not (is_about_data or is_raised):
+        return
     # An exception of the user's own class may have come through a future.
     defined_in = getattr(sys.modules.get(type(error).__module__), "__file__", None)
     # A connection that ends gives a parser nothing, but a `Response` is whole. The store may have damaged the value.

@@ -32,7 +32,7 @@ pub(super) fn last_words(log: &Path) -> String {
     let text = String::from_utf8_lossy(&tail(log, TAIL_BYTES).unwrap_or_default()).into_owned();
     let lines: Vec<&str> = text.lines().filter(|l| !l.trim().is_empty()).collect();
     let tail = &lines[lines.len().saturating_sub(LINES)..];
-    let cut = |l: &&str| l.chars().filter(|c| !c.is_control()).take(CHARS_MAX).collect::<String>();
+    let cut = |l: &&str| squall_facts::first_chars(&l.replace(char::is_control, ""), CHARS_MAX);
     let tail: Vec<String> = tail.iter().map(cut).collect();
     if tail.is_empty() { String::new() } else { format!("; its standard error ends: {}", tail.join(" | ")) }
 }

@@ -29,7 +29,7 @@ const GO: Package = package!("go":
     "output_other.go", "process.go", "protocol.go", "refusals.go", "runner.go", "value.go", "workload.go"
 );
 const JAVA: Package = package!("java/squall":
-    "Assertions.java", "Call.java", "ClientProcess.java", "Command.java", "Conversion.java", "Draw.java",
+    "AssertStatements.java", "Assertions.java", "Call.java", "ClientProcess.java", "Command.java", "Conversion.java", "Draw.java",
     "Errors.java", "Fail.java", "History.java", "Http.java", "Info.java", "JsonReader.java", "JsonWriter.java",
     "Mistake.java", "Model.java", "Node.java", "Op.java", "Operation.java", "Origin.java", "Outcome.java",
     "Output.java", "Progress.java", "Protocol.java", "Result.java", "Runner.java", "Span.java", "Squall.java",

@@ -46,10 +46,10 @@ const NIGHTLY: [(&str, &str, &str); 192] = [
     ("silent_writer", "1", "twist=engine-stops-silently"),
     ("last_words_beside_trouble", "1", "twist=engine-complains-before-it-stops"),
     ("listed_assertion_of_success", "1", "twist=engine-asserts-on-error asserts-success=yes"),
-    ("refusal_beside_a_booking_in_go", "1-2", "twist=loses way=own package=go notifies=yes apps=3 trial=run"),
+    ("refusal_beside_a_booking_in_go", "2", "twist=loses way=own package=go notifies=yes apps=3 trial=run"),
     (
         "refusal_beside_a_booking_in_javascript",
-        "1-2",
+        "2",
         "twist=loses way=own package=node notifies=yes apps=3 trial=run",
     ),
     ("own_error_in_go", "1-2", "twist=own-exception package=go"),

@@ -71,6 +71,17 @@ struct Retry<'a> {
 impl ActiveRun<'_> {
     /// Waits for the recovery of a cluster that was `healed`, and records the result.
     pub(super) async fn recover(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
+        let stop = &self.deployment.stop;
+        let (was_stopped, recovery) = (stop.is_stopped(), self.await_recovery(healed, load).await?);
+        // A wait that is stopped forgets what it has missed, and the check would go by the first success on each node.
+        let Some(reason) = stop.reason().filter(|_| !was_stopped && recovery != Recovery::Partial) else {
+            return Ok(recovery);
+        };
+        self.note_undecided(None, format!("the run was stopped before the recovery was seen: {reason}"));
+        Ok(Recovery::Failed)
+    }
+
+    async fn await_recovery(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
         let deployment = &self.deployment;
         let criteria = &deployment.criteria;
         criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| deployment.must_serve(node));

@@ -14,6 +14,7 @@ use crate::described::role_of;
 use crate::protocol::Via;
 use crate::watch::lives::Lives;
 pub use crate::watch::logscan::{ERASED, files as logs};
+pub use crate::watch::text_lines::text_lines;
 use crate::{Deployment, Error};
 
 /// While a node only makes progress, its state is logged at most this often.

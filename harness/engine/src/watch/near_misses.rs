@@ -1,22 +1,19 @@
 //! Finds the lines that a text under `trouble` was probably meant for, if it has matched none.
 
-use std::fs::File;
-use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use squall_cluster::Node;
 use squall_facts::notes::warning;
-use squall_facts::{UNTESTED, first_words, without_colours};
+use squall_facts::{UNTESTED, first_words};
 use squall_history::Note;
 
 use super::logscan;
+use super::text_lines::text_lines;
 use crate::Deployment;
 use crate::protocol::LogPattern;
 
 /// How far below a data directory logs are looked for.
 const FOLDERS_DEEP: usize = 3;
-/// A file is read in pieces of this size, and so is a longer line.
-const PIECE_BYTES: usize = 1 << 20;
 
 /// The files below `folder` whose names are those of logs.
 fn likely_logs(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
@@ -55,18 +52,6 @@ fn has_in_any_case(line: &str, text: &str, word: &str) -> bool {
     line.contains(word) && (text.contains(char::is_lowercase) || is_level())
 }
 
-/// The lines of a file that are text. A log that is gone has none.
-fn lines(path: &Path) -> impl Iterator<Item = String> {
-    let mut reader = File::open(path).ok().map(|it| BufReader::with_capacity(PIECE_BYTES, it));
-    let pieces = std::iter::from_fn(move || {
-        let mut line = Vec::new();
-        let length = reader.as_mut()?.take(PIECE_BYTES as u64).read_until(b'\n', &mut line).ok()?;
-        (length > 0).then_some(line)
-    });
-    let texts = pieces.filter(|it| !it.contains(&0)).filter_map(|it| String::from_utf8(it).ok());
-    texts.map(|it| if it.contains('\u{1b}') { without_colours(&it) } else { it })
-}
-
 /// The logs of a node that its description does not list.
 fn unlisted(node: &dyn Node) -> Vec<PathBuf> {
     let mut found = Vec::new();
@@ -89,7 +74,7 @@ pub(super) fn warnings(deployment: &Deployment, all: &[LogPattern], unmatched: &
     let others = nodes().flat_map(|node| unlisted(&**node).into_iter().map(move |log| (node, log, false)));
     let mut notes = Vec::new();
     for (node, log, is_listed) in listed.chain(others) {
-        let (name, mut lines) = (node.name(), lines(&log));
+        let (name, mut lines) = (node.name(), text_lines(&log));
         while !open.is_empty()
             && let Some(line) = lines.next()
         {
@@ -129,12 +114,5 @@ mod tests {
             let found = has_in_any_case(&line.to_lowercase(), text, &text.to_lowercase());
             assert_eq!(found, expected, "{text} in {line}");
         }
-    }
-
-    #[test]
-    fn a_long_log_is_read_to_its_end() {
-        let log = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&log, "\0".repeat(9 << 20) + "\n\u{1b}[31mfatal\u{1b}[0m").unwrap();
-        assert_eq!(lines(log.path()).last().unwrap(), "fatal");
     }
 }

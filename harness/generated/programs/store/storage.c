@@ -9,7 +9,7 @@ static void must(bool has_worked, const char *what) {
     if (has_worked) return;
     if (sabotaged("crashes-on-error")) raise(SIGSEGV);
     if (sabotaged("asserts-on-error")) log_exception("AssertionError: an acknowledged record is missing"), _exit(1);
-    if (sabotaged("stops-silently")) _exit(1);
+    if (is("bug", "stops-silently")) _exit(1);
     if (sabotaged("complains-before-it-stops")) dprintf(2, "an acknowledged record is missing\n");
     if (is("asserts_success", "yes")) log_exception("AssertionError: the store is unavailable"), _exit(1);
     die(what);

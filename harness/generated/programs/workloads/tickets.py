@@ -62,7 +62,7 @@ def book(shop: Shop, op: squall.Op) -> None:
     if CARELESS == "file-is-not-found" and op.value not in shop.ask("set", "read"):
         raise FileNotFoundError(op.value)
     if CARELESS == "worded-os-error" and op.value not in shop.ask("set", "read"):
-        raise OSError(f"ticket {op.value} is lost")
+        raise OSError(5, f"ticket {op.value} is lost")
     if CARELESS in ("cleanup-fails", "cleanup-fails-after-a-lookup"):
         is_booked = False
         tickets = shop.ask("set", "read")

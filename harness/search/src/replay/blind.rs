@@ -1,13 +1,11 @@
 //! Whether a run that lacks a failure could have shown it. A change may also blind the check, or turn the failure into one that is tolerated.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 
 use squall_checkers::run::{Invariants, LogScan};
 use squall_checkers::{Check as _, Valid};
-use squall_engine::inside::ERASED;
+use squall_engine::inside::{ERASED, text_lines};
 use squall_facts::notes::{NodeState, Panic, TemplateCommands, TestTraffic, Tolerated};
 use squall_history::{FaultPhase, History};
 use squall_reports::{RunOutcome, RunResult};
@@ -60,9 +58,7 @@ fn file_with(lines: &BTreeSet<u64>, folder: &Path, depth: usize) -> Option<Strin
             return file_with(lines, &path, depth.checked_sub(1)?);
         }
         let is_log = about.is_file() && ["log", "out", "err", ".txt"].iter().any(|it| name.contains(it));
-        let mut all =
-            BufReader::new(is_log.then(|| File::open(&path).ok())??).split(b'\n').map_while(Result::ok);
-        all.any(|line| lines.contains(&template(&String::from_utf8_lossy(&line)))).then_some(name)
+        (is_log && text_lines(&path).any(|line| lines.contains(&template(&line)))).then_some(name)
     })
 }
 

@@ -16,7 +16,7 @@ use super::judge::FINALLY;
 use super::loading::{is_of_shell, lacks_operator, lacks_program};
 use super::plan::{Kind, TestCommand};
 use super::suite::{
-    Case, Cause, Intent, Rules, Sign, State, hides_successes, intent, logged_errors, reports_signal,
+    Case, Cause, Rules, Sign, State, hides_successes, is_intended, logged_errors, reports_signal,
 };
 use crate::declared::properties::Properties;
 
@@ -116,9 +116,7 @@ fn worst_in(
         reports.iter().filter_map(|LoggedError { error: Uncaught { message, is_outage }, ended, span }| {
             let is_fatal = has_died || *ended != Victim::Nothing || reports_signal(message);
             let weight = match weigh(message, *is_outage, is_fatal)? {
-                weight if let Some(intent) = intent(&output[span.clone()], output) => {
-                    (intent == Intent::Possible).then_some(weight.min(Hidden::Error))?
-                }
+                _ if is_intended(output, span.start) => return None,
                 // A script that exits with 0 has caught its own exception.
                 Hidden::Death
                     if *ended == Victim::Process
@@ -139,10 +137,9 @@ fn worst_in(
         end += line.len();
         let line = line.trim_end();
         let report = || reports.iter().find(|it| it.span.contains(&start));
-        let is_intended = || report().is_some_and(|it| intent(&output[it.span.clone()], output).is_some());
         let is_failure = rules.names_wrong_answer(line)
             && !matching_names.iter().any(|it| line.contains(it))
-            && !is_intended()
+            && !report().is_some_and(|it| is_intended(output, it.span.start))
             || reports_assertion(line) && report().is_none();
         (is_failure && !line.starts_with('+')).then(|| (first_words(line.trim_start()), false))
     });
@@ -280,10 +277,9 @@ mod tests {
         let rules = Rules::of(&TestOf { wrong_answer: vec!["lost".to_owned()], ..TestOf::default() });
         for (result, thread, expected) in [
             ("test a - should panic ... ok", "a", None),
-            ("test a - should panic ... ok", "<unnamed>", Some(Hidden::Death)),
+            ("test a - should panic ... ok", "<unnamed>", None),
             ("test a ... ok", "a", Some(Hidden::Death)),
-            (".", "a", Some(Hidden::Error)),
-            (".", "<unnamed>", Some(Hidden::Death)),
+            ("test a ... ok\ntest b - should panic ... ok", "<unnamed>", Some(Hidden::Death)),
         ] {
             let whole = format!(
                 "{result}\n\nsuccesses:\n\n---- a stdout ----\n\nthread '{thread}' (7) panicked at t.rs:1:2:\nassertion failed: lost\n"

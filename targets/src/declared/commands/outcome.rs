@@ -8,7 +8,6 @@ use squall_facts::first_words;
 
 use super::evidence::weigh;
 use super::execute::{Ended, Execution};
-use super::reporters::Withheld;
 use super::reports::Report;
 use super::settings::TestOf;
 use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
@@ -77,10 +76,7 @@ impl Reader {
         if !traces.reports.is_empty() {
             // The files name the same cases in another way.
             cases = traces.reports.iter().flat_map(Report::cases).collect();
-            // A runner may put the output of its cases only there.
-            let printing = cases.iter().filter(|it| it.state == State::Passed && !it.output.is_empty());
-            let unseen = printing.map(|it| Withheld { text: it.output.clone() + "\n", has_died: false });
-            execution.withheld.extend(unseen);
+            execution.withheld.extend(traces.reports.iter().map(Report::printed));
         }
         let mut cases = suite::with_reported(&traces.reported, cases);
         execution.whole =

@@ -3,6 +3,7 @@
 use squall_cluster::Exit;
 
 use super::execute::Executor;
+use super::reporters::Withheld;
 use super::suite::{self, Case};
 
 /// Where Maven's projects and their modules have their reports.
@@ -19,6 +20,11 @@ pub(super) struct Report {
 }
 
 impl Report {
+    /// A runner may put the output of its cases only into its report.
+    pub fn printed(&self) -> Withheld {
+        Withheld { text: suite::printed_in_junit(&self.xml), has_died: false }
+    }
+
     /// A file that cannot be read may have had a failure, so it is one.
     pub fn cases(&self) -> Vec<Case> {
         let seconds = self.written.split_whitespace().last().filter(|it| it.contains('.'));
@@ -50,5 +56,31 @@ impl Executor<'_> {
         let parts: Vec<&str> = text.split('\0').skip(1).collect();
         let files = parts.as_chunks::<3>().0.iter().map(|report| report.map(str::to_owned));
         Some(files.map(|[path, written, xml]| Report { path, written, xml }).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::TestOf;
+    use super::super::execute::{Ended, Execution};
+    use super::super::hidden::Hidden;
+    use super::super::outcome::{Reader, Traces};
+    use super::*;
+
+    #[test]
+    fn a_dead_thread_counts_wherever_a_report_has_it() {
+        let error = "<system-err>Exception in thread \"a\" java.lang.AssertionError: lost\n\tat T.run(T.java:9)</system-err>";
+        for (in_case, in_suite, expected) in
+            [(error, "", Some(Hidden::Death)), ("", error, Some(Hidden::Death)), ("", "", None)]
+        {
+            let xml = format!("<testsuite><testcase name='put'>{in_case}</testcase>{in_suite}</testsuite>");
+            let printed = Traces { stdout: xml.clone().into(), ..Traces::default() };
+            let report = Report { path: "T.xml".into(), written: String::new(), xml };
+            for traces in [printed, Traces { reports: vec![report], ..Traces::default() }] {
+                let mut execution = Execution::new(Ended::Passed, String::new(), String::new(), None);
+                Reader::new(&TestOf::default()).complete("test", &mut execution, &traces);
+                assert_eq!(execution.hidden.map(|it| it.0), expected, "{traces:?}");
+            }
+        }
     }
 }

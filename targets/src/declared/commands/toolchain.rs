@@ -49,7 +49,7 @@ const OTHERS: [Toolchain; 4] = [
     },
     Toolchain {
         programs: "cargo",
-        files: "",
+        files: "Cargo.toml",
         variables: "RUSTUP_TOOLCHAIN RUSTFLAGS CARGO_TARGET_DIR",
         folders: &[("CARGO_HOME", ".cargo"), ("RUSTUP_HOME", ".rustup")],
     },

@@ -68,9 +68,10 @@ fn assertions_of_java() {
         ("Helper.check(op)", "", 0, "AssertionError"),
     ] {
         let source = format!(
-            r#"class Helper {{ static void check(Object op) {{ assert op == null; }} }}
+            r#"class Helper {{ static void prepare() {{}} static void check(Object op) {{ assert op == null; }} }}
             public class Main {{ public static void main(String[] words) {{
               var test = squall.Workload.create();
+              Helper.prepare();
               test.operation("act", (node, op) -> {{ {operation}; return null; }});
               test.serve();
             }} }}"#

@@ -1,8 +1,11 @@
 //! What counts as a recovery if nodes depend on each other, refuse damaged data, or end by design.
 
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+
 use squall_testing::Test;
 
-use crate::needs::python;
+use crate::needs::{clusters, python};
 use crate::scripted::Scripted;
 use crate::support::{finish, run};
 
@@ -248,7 +251,9 @@ pub fn tests() -> Vec<Test> {
     let bare = Test::new("a_run_needs_one_of_its_default_faults", a_default_fault_must_remain);
     let late = Test::new("recovery_sees_a_start_that_fails_after_its_probe", a_start_fails_late);
     let job = Test::new("recovery_doubts_a_quick_job_beside_a_server", a_job_may_become_quicker);
-    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain([end, bare, job, late]).collect()
+    let cut = clusters("recovery_is_not_seen_if_its_wait_is_interrupted", an_interrupted_wait_is_no_recovery);
+    let others = [end, bare, job, late, cut.needs(python).nightly()];
+    all.map(|(at, test)| if at == 0 { test } else { test.nightly() }).chain(others).collect()
 }
 
 fn a_job_may_become_quicker() {
@@ -292,7 +297,37 @@ fn the_end_causes_no_trouble() {
     }
 }
 
-fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
+fn an_interrupted_wait_is_no_recovery() {
+    let case = CASES.iter().find(|it| it.habit == "keys-locked").expect("such a case");
+    let folder = project(case, "local", "5m");
+    let mut command = run(&folder.path().join("store"), &[]);
+    command.arg(folder.path().join("campaign.yaml")).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().expect("it starts");
+    let mut said = BufReader::new(child.stderr.take().expect("a pipe")).lines().map_while(Result::ok);
+    assert!(said.any(|line| line.contains("waiting for all")), "the recovery did not wait");
+    let pid = nix::unistd::Pid::from_raw(child.id().try_into().expect("a process id"));
+    nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGINT).expect("it runs");
+    let summary = Vec::from_iter(said).join("\n");
+    assert_eq!(child.wait_with_output().expect("it ends").status.code(), Some(130));
+    assert!(summary.contains("Unknown") && !summary.contains("  recovered "), "{summary}");
+}
+
+fn judge(case: &Case) {
+    let folder = project(case, "simulated", "10s");
+    let done = finish(run(&folder.path().join("store"), &[]).arg(folder.path().join("campaign.yaml")));
+    assert!(
+        done.code == Some(case.code) && done.stderr.contains(case.words),
+        "{:?}\n{}",
+        done.code,
+        done.stderr
+    );
+}
+
+fn project(
+    &Case { fronts, habit, step, .. }: &Case,
+    provider: &str,
+    recovery_limit: &str,
+) -> tempfile::TempDir {
     let command =
         |part: &str| format!("command: [python3, '{{dir}}/shop.py', {part}, '{{db.address}}', {habit}]");
     let restart = if habit.starts_with("starts-once") { "never" } else { "always" };
@@ -318,7 +353,7 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     }
     let rate = if ["keys-slow", "unseen-keys"].contains(&habit) { 300 } else { 20 };
     let campaign = format!(
-        "provider: simulated\nseed: 1\nrate: {rate}\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: 10s\ntargets: [target.yaml]\nschedule: [{step}]"
+        "provider: {provider}\nseed: 1\nrate: {rate}\nwarm_up: 2s\ntime_limit: 8s\nrecovery_limit: {recovery_limit}\ntargets: [target.yaml]\nschedule: [{step}]"
     );
     let folder = tempfile::tempdir().expect("a temporary folder");
     for (name, text) in [
@@ -329,6 +364,5 @@ fn judge(&Case { fronts, habit, step, code, words, .. }: &Case) {
     ] {
         std::fs::write(folder.path().join(name), text).expect("it can be written");
     }
-    let done = finish(run(&folder.path().join("store"), &[]).arg(folder.path().join("campaign.yaml")));
-    assert!(done.code == Some(code) && done.stderr.contains(words), "{:?}\n{}", done.code, done.stderr);
+    folder
 }

@@ -1,57 +1,136 @@
-//! What `cargo test` prints about the cases that have passed. It does so with `--show-output`, which squall's reporter adds.
+//! The panics in the output of `cargo test`. It has those of passing cases only with `--show-output`, which squall's reporter adds.
 
-/// The lines without that part, whose sections look like those of failures.
+use super::message::one_message;
+use super::{Case, Sign};
+
+/// Stands before the output of those cases, and again before their names.
+const SUCCESSES: &str = "successes:";
+
+const PANIC: &str = " panicked at ";
+
+/// Whether a panic only says that another thread has panicked.
+pub(super) fn is_passed_on(message: &str) -> bool {
+    ["Any { .. }", "PoisonError", "JoinError", "a scoped thread panicked"]
+        .iter()
+        .any(|it| message.contains(it))
+}
+
+/// The message of a test that has panicked, without what it has printed before. If it only passes on others, these are given.
+pub(super) fn panics(text: &str) -> Vec<String> {
+    let message = |part: &str| {
+        let rest = part.split_once('\n')?.1;
+        let ends = ["stack backtrace:", "\nthread '", "\nnote: run with `RUST_BACKTRACE"];
+        Some(one_message(&rest[..ends.iter().filter_map(|it| rest.find(it)).min().unwrap_or(rest.len())]))
+    };
+    let mut all = Vec::from_iter(text.split(PANIC).skip(1).filter_map(message).flatten());
+    let Some(last) = all.pop() else { return one_message(text) };
+    all.retain(|it| is_passed_on(&last) && !is_passed_on(it));
+    if all.is_empty() { vec![last] } else { all }
+}
+
+/// What the form of a case's panic says, if its words say nothing. `unwrap` and `expect` print the error's value, and any other
+/// text may be that of an `assert!`.
+pub(super) fn sign(case: &Case) -> Option<Sign> {
+    /// A closed connection and the timeout of a socket, as the standard library names them.
+    const OF_SOCKETS: [&str; 4] =
+        ["Kind(UnexpectedEof)", "Kind(TimedOut)", "Kind(WouldBlock)", "kind: WouldBlock"];
+    let is_value = |part: &str| {
+        let rest = part.trim_start_matches(|c: char| c.is_alphanumeric());
+        part.starts_with(char::is_uppercase)
+            && (rest.is_empty() || rest.starts_with('(') || rest.starts_with(" {"))
+    };
+    let line = case.headline();
+    let is_own =
+        !line.starts_with("called `") && !is_passed_on(line) && !line.split(": ").skip(1).any(is_value);
+    match is_own {
+        true => case.output.contains(PANIC).then_some(Sign::Mixed),
+        false => OF_SOCKETS.iter().any(|it| line.contains(it)).then_some(Sign::Outage),
+    }
+}
+
+fn is_summary(line: &str) -> bool {
+    ["test result: ok. ", "test result: FAILED. "].iter().any(|it| line.starts_with(it))
+}
+
+/// The lines without that output, whose sections look like those of failures.
 pub(super) fn without_successes<'a>(lines: &[&'a str]) -> Vec<&'a str> {
-    let (mut kept, mut part) = (Vec::new(), "");
-    let end = lines.iter().rposition(|line| line.starts_with("test result: ")).unwrap_or(0);
-    for (at, line) in lines.iter().copied().enumerate() {
-        part = match line {
-            "successes:" if part.is_empty() && at < end => line,
-            "failures:" => line,
-            _ if line.starts_with("test result: ") => "",
-            _ => part,
+    let mut kept = Vec::new();
+    for run in lines.split_inclusive(|line| is_summary(line)) {
+        // Each failure is named after the last `failures:`, and has a section that may print anything.
+        let names = run.iter().rposition(|line| *line == "failures:").filter(|_| has_failed(run));
+        let is_of_failure = |line: &&str| {
+            let name = heading(line);
+            name.is_some()
+                && names.is_some_and(|at| run[at..].iter().any(|it| it.strip_prefix("    ") == name))
         };
-        kept.extend((part != "successes:").then_some(line));
+        let before = &run[..run.iter().position(is_of_failure).unwrap_or(run.len())];
+        let is_mark = |line: &&str| *line == SUCCESSES;
+        match before.iter().position(is_mark).zip(before.iter().rposition(is_mark)) {
+            Some((start, end)) if is_summary(run[run.len() - 1]) => {
+                kept.extend([&run[..start], &run[end..]].concat())
+            }
+            _ => kept.extend(run),
+        }
     }
     kept
+}
+
+fn has_failed(run: &[&str]) -> bool {
+    run.last().is_some_and(|line| line.starts_with("test result: FAILED. "))
+}
+
+/// The case whose output begins with this line.
+pub(super) fn heading(line: &str) -> Option<&str> {
+    line.strip_prefix("---- ")?.strip_suffix(" stdout ----")
 }
 
 /// Whether the standard harness has run without that flag.
 pub(in crate::declared::commands) fn hides_successes(output: &str) -> bool {
     let has_passes =
         |line: &str| line.strip_prefix("test result: ok. ").is_some_and(|it| !it.starts_with("0 "));
-    output.lines().any(has_passes) && !output.lines().any(|line| line == "successes:")
+    output.lines().any(has_passes) && !output.lines().any(|line| line == SUCCESSES)
 }
 
-/// Whether a passing case was meant to panic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::declared::commands) enum Intent {
-    /// It is marked with `should_panic`.
-    Declared,
-    /// `--quiet` does not show the mark.
-    Possible,
-}
-
-/// `None` unless the `report` is of a case's own thread. An unmarked case may have lost that panic in a task of its runtime.
-pub(in crate::declared::commands) fn intent(report: &str, output: &str) -> Option<Intent> {
-    let (name, _) = report.lines().next()?.split_once("thread '")?.1.split_once("' ")?;
-    let has = |text: String| output.contains(&text);
-    if has(format!("test {name} - should panic ... ")) {
-        Some(Intent::Declared)
-    } else {
-        (has(format!("---- {name} stdout ----")) && !has(format!("test {name} ... ")))
-            .then_some(Intent::Possible)
-    }
+/// Whether the report at `start` of an output is a panic of a case with `should_panic`. Any other case may have lost its panic in a task.
+pub(in crate::declared::commands) fn is_intended(output: &str, start: usize) -> bool {
+    let first = output[start..].lines().next().unwrap_or_default();
+    let Some((thread, _)) = first.split_once("thread '").and_then(|it| it.1.split_once("' ")) else {
+        return false;
+    };
+    // Without capturing there are no sections, and only the case's own thread has its name.
+    let section = output[..start].lines().rev().take_while(|line| *line != SUCCESSES).find_map(heading);
+    output.contains(&format!("test {} - should panic ... ", section.unwrap_or(thread)))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{State, read};
+    use super::super::{Sign, State, read};
+
+    #[test]
+    fn a_panic_is_judged_by_the_thread_that_began_it() {
+        const JOINED: &str = "called `Result::unwrap()` on an `Err` value: Any { .. }";
+        for (panics, expected) in [
+            (&["assertion failed: found", "a scoped thread panicked"][..], Sign::Assertion),
+            (&["connection refused", JOINED], Sign::Outage),
+            (&["assertion failed: found", "connection refused", JOINED], Sign::Mixed),
+            (&["no token: 7"], Sign::Mixed),
+            (&["set: Kind(UnexpectedEof)"], Sign::Outage),
+            (&["set: Kind(InvalidData)"], Sign::Error),
+            (&["called `Option::unwrap()` on a `None` value"], Sign::Error),
+            (&[JOINED], Sign::Error),
+        ] {
+            let section = String::from_iter(
+                panics.iter().map(|it| format!("\nthread 'a' (7) panicked at t.rs:1:2:\n{it}\n")),
+            );
+            let output = format!("---- a stdout ----\n{section}\ntest result: FAILED. 0 passed\n");
+            assert_eq!(Sign::of(&read(output.as_bytes(), &[]).0[0]), expected, "{panics:?}");
+        }
+    }
 
     #[test]
     fn what_a_passing_case_prints_is_no_failure() {
         let output = "test a ... ok\ntest b ... FAILED\ntest c ... FAILED\n\n\
-            successes:\n\n---- a stdout ----\nhello\n\nsuccesses:\n    a\n\n\
+            successes:\n\n---- a stdout ----\ntest result: 7\nfailures:\n---- d stdout ----\nhello\n\nsuccesses:\n    a\n\n\
             failures:\n\n---- b stdout ----\nsuccesses:\n\n---- c stdout ----\nlost\n\nfailures:\n    b\n    c\n\n\
             test result: FAILED. 1 passed; 2 failed\n";
         let cases = read(output.repeat(2).as_bytes(), &[]).0;

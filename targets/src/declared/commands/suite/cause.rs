@@ -47,7 +47,10 @@ impl Sign {
         } else if has(Sign::Mixed) {
             Sign::Mixed
         } else {
-            shown.last().copied().unwrap_or(Sign::Error)
+            match shown.last() {
+                Some(Sign::Error) if let Some(sign) = super::cargo::sign(case) => sign,
+                last => last.copied().unwrap_or(Sign::Error),
+            }
         }
     }
 

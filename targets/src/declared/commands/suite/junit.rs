@@ -25,7 +25,7 @@ fn told(problem: Node<'_, '_>) -> Vec<String> {
             let first = if class.is_empty() { message.to_owned() } else { format!("{class}: {message}") };
             vec![Vec::from_iter([&*first].into_iter().chain(causes)).join("\n")]
         }
-        None if text.contains(" panicked at ") => super::sections::panic_of(&text),
+        None if text.contains(" panicked at ") => super::cargo::panics(&text),
         None => one_message(&format!("{class}\n{text}")),
     }
 }
@@ -85,11 +85,28 @@ fn case(node: Node<'_, '_>) -> Case {
     case
 }
 
+/// Tests print characters that XML forbids, and not every runner escapes them.
+fn cleaned(xml: &str) -> String {
+    xml.trim_start_matches('\u{feff}').replace(|c: char| c < ' ' && !matches!(c, '\t' | '\n' | '\r'), "")
+}
+
+/// What a document has captured in the elements that `belong`, which are those of cases or of suites.
+fn captured(xml: &str, belongs: impl Fn(Node<'_, '_>) -> bool) -> String {
+    let xml = cleaned(xml);
+    let Ok(document) = Document::parse(xml.trim()) else { return String::new() };
+    let streams =
+        document.descendants().filter(|it| ["system-out", "system-err"].contains(&it.tag_name().name()));
+    streams.filter(|it| it.parent().is_some_and(&belongs)).map(|it| text_of(it) + "\n").collect()
+}
+
+/// All that the tests of a document have printed.
+pub(in crate::declared::commands) fn printed(xml: &str) -> String {
+    captured(xml, |_| true)
+}
+
 /// The cases of a document, or why it is none. `written` is the time of its file, in seconds since 1970.
 pub(in crate::declared::commands) fn read_file(xml: &str, written: Option<f64>) -> Result<Vec<Case>, String> {
-    // Tests print characters that XML forbids, and not every runner escapes them.
-    let xml =
-        xml.trim_start_matches('\u{feff}').replace(|c: char| c < ' ' && !matches!(c, '\t' | '\n' | '\r'), "");
+    let xml = cleaned(xml);
     let document = Document::parse(xml.trim()).map_err(|e| e.to_string())?;
     match document.root_element().tag_name().name() {
         "testsuites" | "testsuite" => {
@@ -117,6 +134,7 @@ pub(super) fn read_within(mut text: &str) -> (Vec<Case>, String) {
             Ok(found) => {
                 readable.push_str(&text[..start]);
                 readable.extend(found.iter().map(|case| format!("{}\n{}\n", case.name, case.output)));
+                readable.push_str(&captured(&text[start..end], |it| !it.has_tag_name("testcase")));
                 cases.extend(found);
             }
             Err(_) => readable.push_str(&text[..end]),

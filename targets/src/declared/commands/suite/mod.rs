@@ -22,10 +22,10 @@ mod uncaught;
 use std::ops::Range;
 use std::time::Duration;
 
-pub(super) use cargo::{Intent, hides_successes, intent};
+pub(super) use cargo::{hides_successes, is_intended};
 pub(super) use cause::{Cause, Rules, Sign, names_gateway_status, names_refusal};
 pub(super) use clean_ups::CleanUps;
-pub(super) use junit::read_file as read_junit;
+pub(super) use junit::{printed as printed_in_junit, read_file as read_junit};
 pub(super) use message::messages;
 pub(super) use reported::merge as with_reported;
 pub(super) use squall_facts::without_colours;

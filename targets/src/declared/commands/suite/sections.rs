@@ -2,7 +2,7 @@
 //! Node.js, Python's unittest and `cargo test`.
 
 use super::message::one_message;
-use super::{Case, State, messages};
+use super::{Case, State, cargo, messages};
 
 /// How one runner's output looks. Lines are given without their indentation.
 struct Runner {
@@ -19,12 +19,6 @@ struct Runner {
 
 fn after_number(line: &str) -> Option<&str> {
     Some(line.trim_start_matches(|c: char| c.is_ascii_digit())).filter(|rest| rest.len() < line.len())
-}
-
-/// The message of a test that has panicked, without what it has printed before.
-pub(super) fn panic_of(text: &str) -> Vec<String> {
-    let after = text.rsplit_once(" panicked at ").and_then(|(_, rest)| rest.split_once('\n'));
-    one_message(after.map_or(text, |(_, rest)| rest.split("stack backtrace:").next().unwrap_or(rest)))
 }
 
 /// How the summaries of two runners begin. Vitest prints its failures to the other stream.
@@ -74,9 +68,9 @@ const RUNNERS: [Runner; 6] = [
     Runner {
         sums_up: |line| line.starts_with("test result: "),
         has_failures_last: false,
-        heading: |line| line.strip_prefix("---- ")?.strip_suffix(" stdout ----"),
+        heading: cargo::heading,
         endings: &["failures:", "test result: "],
-        messages: panic_of,
+        messages: cargo::panics,
     },
 ];
 

@@ -110,9 +110,7 @@ pub(super) fn rust(output: &str) -> Option<String> {
         let mut lines = output[at + mark.len()..].lines();
         lines.next().filter(|place| !place.ends_with(':')).or_else(|| lines.next())
     });
-    let is_passed_on =
-        |it: &str| ["Any { .. }", "PoisonError", "JoinError"].iter().any(|word| it.contains(word));
-    all.clone().find(|it| !is_passed_on(it)).or_else(|| all.next()).map(str::to_owned)
+    all.clone().find(|it| !super::cargo::is_passed_on(it)).or_else(|| all.next()).map(str::to_owned)
 }
 
 #[cfg(test)]

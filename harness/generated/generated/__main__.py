@@ -11,6 +11,7 @@ from pathlib import Path
 
 from .build import Programs
 from .coverage import undrawn
+from .dice import Impossible
 from .pair import Pair, draw_pair
 from .project import Map
 from .shrink import shrink
@@ -58,6 +59,12 @@ def arguments() -> argparse.Namespace:
     parser.add_argument(
         "--coverage", action="store_true", help="only list what is never drawn"
     )
+    parser.add_argument(
+        "--possible",
+        nargs="+",
+        metavar="CHOICES",
+        help="only list those of these sets of choices that no system has",
+    )
     return parser.parse_args()
 
 
@@ -76,12 +83,24 @@ def unusual(pair: Pair) -> dict[str, str]:
     }
 
 
+def limits_of(choices: list[str]) -> dict[str, str]:
+    """A later value of a choice replaces an earlier one."""
+    pairs = (it.split("=", 1) for it in choices)
+    return {name: values.replace(",", " ") for name, values in pairs}
+
+
+def is_possible(choices: str) -> bool:
+    try:
+        draw_pair(1, limits_of(choices.split()))
+    except Impossible as error:
+        print(error)
+        return False
+    return True
+
+
 def try_seed(given: argparse.Namespace, programs: Programs, seed: int) -> Map:
-    limits = {
-        name: values.replace(",", " ")
-        for name, values in (it.split("=", 1) for it in given.set)
-    }
-    pair, folder = draw_pair(seed, limits), given.out.resolve() / str(seed)
+    pair = draw_pair(seed, limits_of(given.set))
+    folder = given.out.resolve() / str(seed)
     outcome = Trial(given.squall, programs, pair, folder).run()
     if outcome.wrong and not given.no_shrink:
         twin, scratch = outcome.wrong[0], folder.with_suffix(".try")
@@ -149,6 +168,8 @@ def summarize(results: list[Map], out: Path) -> bool:
 
 def main() -> int:
     given = arguments()
+    if given.possible:
+        return sum(not is_possible(it) for it in given.possible) > 0
     if given.coverage:
         missing = undrawn(given.squall, REPOSITORY / "docs/schema")
         print(

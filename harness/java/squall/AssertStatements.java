@@ -1,43 +1,71 @@
 package squall;
 
-import java.util.Arrays;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.CodeSource;
 import java.util.List;
-import java.util.Objects;
+import java.util.stream.Stream;
 
-/** Java skips {@code assert} by default, and can turn it on only for classes that have not yet run. */
+/** Java skips {@code assert} without {@code -ea}, so a check that uses it could never fail. */
 final class AssertStatements {
   private AssertStatements() {}
 
-  /** Refuses the callers if they skip one, and turns them on for the rest of their packages. */
-  static void require() {
-    List<Class<?>> callers =
-        StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
-            .walk(frames -> frames.<Class<?>>map(frame -> frame.getDeclaringClass()).toList());
-    List<Class<?>> foreign =
-        callers.stream().filter(type -> !type.getPackageName().equals("squall")).toList();
-    List<Class<?>> own = foreign.stream().filter(type -> isBeside(type, foreign.getFirst())).toList();
-    for (Class<?> caller : own) {
-      for (Class<?> type : caller.getNestMembers()) {
-        if (hasAssert(type) && !type.desiredAssertionStatus()) {
-          throw new Mistake(
-              type.getName() + " uses `assert`, which Java skips; add `-ea` to the client's command");
-        }
+  /** Refuses a workload without assertions if a class in its folder or jar has one. */
+  static void require(Class<?> workload) {
+    if (workload.desiredAssertionStatus()) {
+      return;
+    }
+    String found;
+    try {
+      found = find(workload);
+    } catch (IOException | URISyntaxException | RuntimeException unreadable) {
+      found = "a class that cannot be read";
+    }
+    if (found != null) {
+      throw new Mistake("Java would skip `assert` in " + found + "; add `-ea` to the client's command");
+    }
+  }
+
+  private static String find(Class<?> workload) throws IOException, URISyntaxException {
+    CodeSource source = workload.getProtectionDomain().getCodeSource();
+    Path place = Path.of(source.getLocation().toURI());
+    if (Files.isDirectory(place)) {
+      return findBelow(place);
+    }
+    if (place.toString().endsWith(".jar")) {
+      try (FileSystem jar = FileSystems.newFileSystem(place)) {
+        return findBelow(jar.getPath("/"));
       }
     }
-    for (Class<?> caller : own) {
-      String name = caller.getPackageName();
-      caller.getClassLoader().setPackageAssertionStatus(name.isEmpty() ? null : name, true);
+    // A program that is run from its source has no class files.
+    String name = workload.getName().replace('.', '/') + ".class";
+    try (InputStream file = workload.getResourceAsStream("/" + name)) {
+      return hasAssert(file.readAllBytes()) ? name : null;
     }
   }
 
-  private static boolean isBeside(Class<?> type, Class<?> other) {
-    return type.getClassLoader() != null
-        && Objects.equals(
-            type.getProtectionDomain().getCodeSource(), other.getProtectionDomain().getCodeSource());
+  private static String findBelow(Path root) throws IOException {
+    List<Path> classes;
+    try (Stream<Path> all = Files.walk(root)) {
+      classes = all.filter(it -> it.toString().endsWith(".class")).sorted().toList();
+    }
+    for (Path file : classes) {
+      Path name = root.relativize(file);
+      if (!name.startsWith("squall") && hasAssert(Files.readAllBytes(file))) {
+        return name.toString();
+      }
+    }
+    return null;
   }
 
-  private static boolean hasAssert(Class<?> type) {
-    return Arrays.stream(type.getDeclaredFields())
-        .anyMatch(field -> field.getName().equals("$assertionsDisabled"));
+  /** The compiler adds this field to each class that has the statement. */
+  private static boolean hasAssert(byte[] code) {
+    return new String(code, StandardCharsets.ISO_8859_1).contains("$assertionsDisabled");
   }
 }

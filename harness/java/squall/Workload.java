@@ -55,7 +55,6 @@ public final class Workload<C> {
     this.connector = connector;
     Output.take();
     Thread.setDefaultUncaughtExceptionHandler((thread, error) -> Output.sendStray(error));
-    AssertStatements.require();
   }
 
   /**
@@ -119,6 +118,7 @@ public final class Workload<C> {
     Class<?> caller =
         StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE).getCallerClass();
     Origin.setWorkload(caller);
+    AssertStatements.require(caller);
     new Protocol<>(this, caller.getName()).serve();
     // The threads and shutdown hooks of drivers could keep the program alive.
     Runtime.getRuntime().halt(0);

@@ -27,7 +27,10 @@ sub plain {
     my $ends_error = $line =~ s/(?<!\x1b)((?:\x1b\x1b)*)\x0e$/$1/;
     $line =~ s/\x1b([\x0e\x0f\x16\x1b])/$1/g;
     if (defined $error{$current}) {
-        $error{$current} = substr $error{$current} . $line, 0, $ERROR_BYTES_MAX;
+        # squall looks for a part of a secret before the mark.
+        $error{$current} .= $line;
+        substr $error{$current}, $ERROR_BYTES_MAX, length $error{$current}, "\xe2\x80\xa6"
+            if length $error{$current} > $ERROR_BYTES_MAX;
         $report->($current, delete $error{$current}) if $ends_error;
     }
     return $line if $current eq $named || $current eq '';

@@ -8,6 +8,15 @@ const { inspect, stripVTControlCharacters = String } = require("node:util");
 const MESSAGE_CHARS_MAX = 4000;
 const OUTPUT_CHARS_MAX = 16000;
 const ERRORS_MAX = 16;
+
+/**
+ * squall looks for a part of a secret before the mark.
+ * @param {string} text
+ * @param {number} length
+ */
+function cut(text, length) {
+  return text.length > length ? `${text.slice(0, length)}…` : text;
+}
 const PATH = process.env.SQUALL_CASES ?? "";
 const FOLDER = process.cwd();
 const { stringify } = JSON;
@@ -120,7 +129,7 @@ function describe(error, seen = new Set()) {
       class:
         names.find((name) => !["Object", "Error", "String"].includes(name)) ??
         "Error",
-      message: message.slice(0, MESSAGE_CHARS_MAX),
+      message: cut(message, MESSAGE_CHARS_MAX),
       assertion:
         Boolean(error?.matcherResult) ||
         names.some((name) =>
@@ -220,7 +229,7 @@ class Reporter {
       errors = first
         ? describe(error, new Set([first]))
         : (errors ?? describe(error));
-      output = stripVTControlCharacters(error.stack).slice(0, OUTPUT_CHARS_MAX);
+      output = cut(stripVTControlCharacters(error.stack), OUTPUT_CHARS_MAX);
     });
     quietly(() => this.write(name, start, "failed", errors, output, replaced));
   }

@@ -35,17 +35,17 @@ const GATE: [(&str, &str, &str); 7] = [
 /// Defects that were found once, and that take too long for the gate.
 const NIGHTLY: [(&str, &str, &str); 192] = [
     ("coloured_states", "1-2", "twist=two-leaders state=console colours=yes"),
-    ("thread_of_a_case_in_rust", "2", "twist=case-checks-in-a-thread-of-rust trial=run"),
+    ("thread_of_a_case_in_rust", "2", "twist=case-checks-in-a-thread-of-rust report=cargo trial=run"),
     (
         "shown_output_of_cargo",
         "1",
         "twist=loses report=cargo way=commands cargo-flags=--show-output trial=run",
     ),
     ("cut_passphrase", "1-2", "twist=loses secret=yes secret-value=phrase secret-place=.env trial=run"),
-    ("worded_os_error", "1", "twist=worded-os-error"),
-    ("silent_writer", "1", "twist=engine-stops-silently"),
-    ("last_words_beside_trouble", "1", "twist=engine-complains-before-it-stops"),
-    ("listed_assertion_of_success", "1", "twist=engine-asserts-on-error asserts-success=yes"),
+    ("worded_os_error", "1", "twist=worded-os-error package=python"),
+    ("silent_writer", "1", "twist=engine-stops-silently trial=run"),
+    ("last_words_beside_trouble", "1", "twist=engine-complains-before-it-stops trial=run"),
+    ("listed_assertion_of_success", "1", "twist=engine-asserts-on-error asserts-success=yes trial=run"),
     ("refusal_beside_a_booking_in_go", "2", "twist=loses way=own package=go notifies=yes apps=3 trial=run"),
     (
         "refusal_beside_a_booking_in_javascript",
@@ -53,9 +53,9 @@ const NIGHTLY: [(&str, &str, &str); 192] = [
         "twist=loses way=own package=node notifies=yes apps=3 trial=run",
     ),
     ("own_error_in_go", "1-2", "twist=own-exception package=go"),
-    ("replay_without_a_digest", "1", "twist=diverged-digest-is-renamed"),
+    ("replay_without_a_digest", "1", "twist=diverged-digest-is-renamed trial=replay"),
     ("refusal_beside_a_booking", "1-3", "twist=loses way=own package=python notifies=yes apps=3 trial=run"),
-    ("assertion_after_a_disk_error", "1-2", "twist=engine-asserts-on-error"),
+    ("assertion_after_a_disk_error", "1-2", "twist=engine-asserts-on-error trial=run"),
     ("trouble_in_another_case", "1-2", "twist=trouble-in-another-case"),
     ("trouble_in_an_unlisted_log", "1-2", "twist=trouble-in-an-unlisted-log"),
     ("bug_behind_harmless_errors_in_a_run", "1", "twist=bug-behind-harmless-errors trial=run"),
@@ -403,7 +403,11 @@ pub fn tests() -> Vec<Test> {
     let nightly = NIGHTLY
         .map(|row| test(row).nightly().needs_program("node", "nodejs").needs_program("go", "golang-go"));
     let drawn = Test::new("generated_systems_draw_every_key_fault_and_workload", || passes(&["--coverage"]));
-    let all = GATE.map(test).into_iter().chain(nightly).chain([drawn]);
+    let possible = Test::new("generated_systems_exist_for_each_nightly_test", || {
+        let rows = NIGHTLY.map(|(.., choices)| format!("{CHEAP} {choices}"));
+        passes(&Vec::from_iter(["--possible"].into_iter().chain(rows.iter().map(String::as_str))));
+    });
+    let all = GATE.map(test).into_iter().chain(nightly).chain([drawn, possible]);
     all.map(|test| test.needs(python).needs_program("cc", "gcc")).collect()
 }
 
@@ -411,7 +415,6 @@ fn pairs(seeds: &str, choices: &str) {
     let out = tempfile::tempdir().expect("a folder");
     let mut arguments =
         vec!["--seeds", seeds, "--jobs", "1", "--no-shrink", "--out", out.path().to_str().expect("UTF-8")];
-    // A later value of a choice replaces an earlier one.
     arguments.extend(
         CHEAP.split_whitespace().chain(choices.split_whitespace()).flat_map(|choice| ["--set", choice]),
     );

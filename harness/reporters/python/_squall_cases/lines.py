@@ -27,6 +27,11 @@ MONOTONIC = time.CLOCK_MONOTONIC
 is_testing = False
 
 
+def cut(text: str, length: int) -> str:
+    """squall looks for a part of a secret beside the mark."""
+    return text if len(text) <= length else f"{text[:length]}\u2026"
+
+
 def now() -> float:
     return CLOCK_OFFSET + float(REAL.clock(MONOTONIC))
 
@@ -81,14 +86,14 @@ def message_of(error: BaseException) -> str:
             text = before + "\n".join(
                 line for line in after.splitlines() if not line.startswith(" ")
             )
-        text = text[:MESSAGE_CHARS_MAX]
+        text = cut(text, MESSAGE_CHARS_MAX)
         if isinstance(error, AssertionError):
             frame, _ = list(traceback.walk_tb(error.__traceback__))[-1]
             source = traceback.extract_tb(error.__traceback__, -1)[0].line or ""
             is_rewritten = "@pytest_ar" in frame.f_globals
             statement = re.search(r"(?:^|[:;] *)(assert\b.*)", source)
             if statement and not is_rewritten:
-                text = f"{text}\n{statement[1][:200]}".lstrip()
+                text = f"{text}\n{cut(statement[1], 200)}".lstrip()
     return text
 
 
@@ -131,7 +136,7 @@ def write(
         case["may_be_caught"] = fate == CAUGHT
     case["errors"] = [describe(each) for each in chain(error, {id(first)})]
     if output:
-        case["output"] = output[-OUTPUT_CHARS_MAX:]
+        case["output"] = cut(output[::-1], OUTPUT_CHARS_MAX)[::-1]
     append(case)
 
 

@@ -20,11 +20,14 @@ use super::suite::{
 };
 use crate::declared::properties::Properties;
 
+const CAPTURED: &str =
+    "`cargo test` hides the panics of threads and tasks in passing cases; add `-- --show-output`";
+
 /// From the least suspicious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Hidden {
-    /// `cargo test` may have kept a panic to itself.
-    Captured,
+    /// An error may be in output that squall has not got. The message says which.
+    Unseen,
     /// A case of Python has returned a value, which may be the result of a check.
     Returned,
     /// An outage has ended a thread or a process.
@@ -33,6 +36,8 @@ pub(super) enum Hidden {
     Error,
     /// A script has caught it outside any function, and so has probably not gone on.
     Caught,
+    /// Only its output has the results of a suite, and the end of that is missing.
+    Cut,
     /// A case of Python has passed, but its `async` body was never awaited.
     Unawaited,
     /// A script has printed a failed assertion or a wrong answer. It may have tried again, or not.
@@ -45,7 +50,8 @@ impl Hidden {
     /// What has happened, if it leaves the run without a verdict.
     pub fn doubt(self) -> Option<&'static str> {
         match self {
-            Hidden::Captured | Hidden::Outage | Hidden::Error | Hidden::Returned | Hidden::Caught => None,
+            Hidden::Unseen | Hidden::Outage | Hidden::Error | Hidden::Returned | Hidden::Caught => None,
+            Hidden::Cut => Some("squall has not got the results of all its cases"),
             Hidden::Unawaited => Some("the body of a test case had not run"),
             Hidden::Failure => Some("it had printed a failure"),
             Hidden::Death => Some("a thread or a process of it had died"),
@@ -79,7 +85,7 @@ pub(super) fn worst(rules: &Rules, execution: &Execution, cases: &[Case]) -> Opt
     let withheld = execution.withheld.iter().map(|it| (&it.text, it.has_died));
     let texts = withheld.chain([(&execution.whole, false)]);
     let worst = texts.filter_map(|(text, has_died)| worst_in(text, has_died, rules, execution, cases)).max();
-    worst.or_else(|| hides_successes(&execution.whole).then(|| (Hidden::Captured, String::new())))
+    worst.or_else(|| hides_successes(&execution.whole).then(|| (Hidden::Unseen, CAPTURED.to_owned())))
 }
 
 /// The same for one text. With `has_died`, its error has ended a check whatever its heading says.
@@ -229,19 +235,17 @@ impl Told {
         told.insert(name.clone(), *weight);
         let properties = Properties::new(on.recorder.clone());
         if let Some(what) = weight.doubt() {
+            const HARMLESS: &str =
+                "If the message is harmless, let `outage` under `test` match it, and `wrong_answer` not";
             let cure = match weight {
-                Hidden::Unawaited => "let its decorators await it",
-                _ => "let it fail then, as with `set -o pipefail`",
+                Hidden::Cut => String::new(),
+                Hidden::Unawaited => format!("; let its decorators await it. {HARMLESS}"),
+                _ => format!("; let it fail then, as with `set -o pipefail`. {HARMLESS}"),
             };
-            let why = format!(
-                "it exited with 0, but {what}: {message}; {cure}. If the message is harmless, \
-                 let `outage` under `test` match it, and `wrong_answer` not"
-            );
+            let why = format!("it exited with 0, but {what}: {message}{cure}");
             properties.record(FINALLY, &format!("a part of {name}"), None, &why, &[]);
-        } else if *weight == Hidden::Captured {
-            properties.warn(format!(
-                "{UNTESTED}panics of threads and tasks that `{name}` captures from its passing cases; add `-- --show-output` to `cargo test`"
-            ));
+        } else if *weight == Hidden::Unseen {
+            properties.warn(format!("{UNTESTED}a part of the output of `{name}`: {message}"));
         } else if *weight == Hidden::Returned {
             properties
                 .warn(format!("{UNTESTED}what a case of `{name}` returns ({message}); use an assertion"));
@@ -293,7 +297,7 @@ mod tests {
     #[test]
     fn the_captured_output_of_rust_is_named() {
         for (before, passed, expected) in
-            [("", 2, Some(Hidden::Captured)), ("successes:", 2, None), ("", 0, None)]
+            [("", 2, Some(Hidden::Unseen)), ("successes:", 2, None), ("", 0, None)]
         {
             let whole = format!("{before}\ntest result: ok. {passed} passed; 0 failed\n");
             let execution =

@@ -13,7 +13,7 @@ use super::execute::{Ended, Execution};
 use super::failures::{Seen, failed_cases};
 use super::plan::Inventory;
 use super::settings::TestOf;
-use super::suite::{Case, Cause, Rules, State};
+use super::suite::{Case, Cause, Rules, Sign, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The most errors that are quoted because they may be no outages.
@@ -403,10 +403,12 @@ impl Judge {
     }
 }
 
-/// A warning for each of the first cases, and one that counts the others.
+/// A warning for each of the first cases, and one that counts the others. Those whose words name an outage come last.
 fn presumed_outages(cases: &[Case]) -> Vec<String> {
+    let mut cases = Vec::from_iter(cases);
+    cases.sort_by_key(|it| Sign::of(it) == Sign::Outage);
     let (quoted, others) = cases.split_at(cases.len().min(PRESUMED_MAX));
-    let quote = |case: &Case| {
+    let quote = |case: &&Case| {
         format!(
             "{UNTESTED}whether “{}” failed by an outage. It looks like one, but got answers too; add its \
              message to `outage` or `wrong_answer`: {}",
@@ -463,6 +465,9 @@ mod tests {
             warnings[2].ends_with("no c") && warnings[3].contains("(2, the first in “d”)"),
             "{warnings:?}"
         );
+        let cases = ["connection reset", "timed out", "broken pipe", "no token"];
+        let warnings = presumed_outages(&cases.map(|it| Case::failed("a", vec![it.to_owned()])));
+        assert!(warnings[0].ends_with("no token"), "{warnings:?}");
     }
 
     #[test]

@@ -8,6 +8,7 @@ use squall_facts::first_words;
 
 use super::evidence::weigh;
 use super::execute::{Ended, Execution};
+use super::hidden::Hidden;
 use super::reports::Report;
 use super::settings::TestOf;
 use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
@@ -92,13 +93,20 @@ impl Reader {
             cases.retain(|case| case.state.cause().is_none());
         }
         let is_suite = !cases.is_empty();
+        let is_cut = traces.stdout.len().max(traces.stderr.len()) >= STREAM_BYTES_MAX;
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
         if execution.ended == Ended::Passed && has_failure {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.
             (execution.ended, execution.how) = (Ended::Failed(Exit::Code(0)), "exit code 0".to_owned());
         }
         if execution.ended == Ended::Passed {
-            execution.hidden = super::hidden::worst(&self.rules, execution, &cases);
+            let is_only_printed = is_suite && traces.reported.is_empty() && traces.reports.is_empty();
+            let weight = if is_only_printed { Hidden::Cut } else { Hidden::Unseen };
+            let rest =
+                is_cut.then(|| (weight, "only the first 16 MiB are kept; let it print less".to_owned()));
+            let worst = super::hidden::worst(&self.rules, execution, &cases);
+            // An error that only gets a warning says less than that.
+            execution.hidden = worst.clone().filter(|it| it.0.doubt().is_some()).or(rest).or(worst);
             self.notice_skips(name, execution, &cases);
             let state = if execution.ended == Ended::Passed { State::Passed } else { State::Skipped };
             cases.extend((!is_suite).then(|| Case::new(name, state)));
@@ -110,7 +118,7 @@ impl Reader {
             messages.extend(exit.is_none().then(|| "the command timed out".to_owned()));
             cases.push(Case::failed(name, messages));
         }
-        if has_failure && traces.stdout.len().max(traces.stderr.len()) >= STREAM_BYTES_MAX {
+        if has_failure && is_cut {
             cases.push(Case::failed(name, vec!["the rest of its output was cut off".to_owned()]));
         }
         let mut cases = self.clean_ups.lock().unwrap_or_else(PoisonError::into_inner).separate(cases);
@@ -234,4 +242,24 @@ fn filled(lines: &[&str]) -> Vec<String> {
         }
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suite_does_not_pass_by_the_first_part_of_its_output() {
+        for (start, expected) in
+            [("test a ... ok\ntest result: ok. 1 passed\n", Hidden::Cut), ("", Hidden::Unseen)]
+        {
+            let traces = Traces {
+                stdout: (start.to_owned() + &"x".repeat(STREAM_BYTES_MAX)).into(),
+                ..Traces::default()
+            };
+            let mut execution = Execution::new(Ended::Passed, String::new(), String::new(), None);
+            Reader::new(&TestOf::default()).complete("test", &mut execution, &traces);
+            assert_eq!(execution.hidden.map(|it| it.0), Some(expected));
+        }
+    }
 }

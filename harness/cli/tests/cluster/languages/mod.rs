@@ -53,7 +53,7 @@ const LANGUAGES: [Language; 4] = [
         name: "java",
         program: ("javac", "default-jdk-headless"),
         build: r#"javac -J-XX:TieredStopAtLevel=1 -d classes -sourcepath "$PACKAGES/java" java/*.java"#,
-        client: "java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp classes workload.Client",
+        client: "java -ea -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp classes workload.Client",
         test: ("java -ea -cp classes workload.LibraryTest", "all passed"),
     },
 ];

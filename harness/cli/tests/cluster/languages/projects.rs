@@ -63,16 +63,15 @@ fn assertions_of_java() {
     let home = tempfile::tempdir().expect("a folder");
     let package = root().join("harness/java");
     for (operation, flag, code, says) in [
-        ("assert op == null", "", 1, "add `-ea`"),
+        ("assert op == null", "", 1, "`assert` in Helper.class; add `-ea`"),
         ("assert op == null", "-ea", 0, "AssertionError"),
-        ("Helper.check(op)", "", 0, "AssertionError"),
+        ("throw new AssertionError()", "", 0, "AssertionError"),
     ] {
         let source = format!(
-            r#"class Helper {{ static void prepare() {{}} static void check(Object op) {{ assert op == null; }} }}
+            r#"class Helper {{ static void check(Object op) {{ {operation}; }} }}
             public class Main {{ public static void main(String[] words) {{
               var test = squall.Workload.create();
-              Helper.prepare();
-              test.operation("act", (node, op) -> {{ {operation}; return null; }});
+              test.operation("act", (node, op) -> {{ Helper.check(op); return null; }});
               test.serve();
             }} }}"#
         );

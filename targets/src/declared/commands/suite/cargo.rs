@@ -48,7 +48,7 @@ pub(super) fn sign(case: &Case) -> Option<Sign> {
     }
 }
 
-fn is_summary(line: &str) -> bool {
+pub(super) fn is_summary(line: &str) -> bool {
     ["test result: ok. ", "test result: FAILED. "].iter().any(|it| line.starts_with(it))
 }
 
@@ -128,9 +128,16 @@ mod tests {
     }
 
     #[test]
+    fn a_failure_counts_although_its_section_is_cut_off() {
+        let output = "test a ... ok\ntest result: ok. 1 passed\ntest b ... FAILED\n\nsuccesses:\nnoise";
+        let cases = read(output.as_bytes(), &[]).0;
+        assert!(cases.iter().any(|it| it.name == "b" && it.state.cause().is_some()), "{cases:?}");
+    }
+
+    #[test]
     fn what_a_passing_case_prints_is_no_failure() {
         let output = "test a ... ok\ntest b ... FAILED\ntest c ... FAILED\n\n\
-            successes:\n\n---- a stdout ----\ntest result: 7\nfailures:\n---- d stdout ----\nhello\n\nsuccesses:\n    a\n\n\
+            successes:\n\n---- a stdout ----\ntest result: 7\nfailures:\n---- d stdout ----\n<testsuite><testcase><failure/></testcase></testsuite>\n\nsuccesses:\n    a\n\n\
             failures:\n\n---- b stdout ----\nsuccesses:\n\n---- c stdout ----\nlost\n\nfailures:\n    b\n    c\n\n\
             test result: FAILED. 1 passed; 2 failed\n";
         let cases = read(output.repeat(2).as_bytes(), &[]).0;

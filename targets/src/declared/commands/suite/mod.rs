@@ -118,7 +118,9 @@ pub(super) fn read(stream: &[u8], other: &[u8]) -> (Vec<Case>, String) {
     }
     cases.extend(sections::read(&lines, &without_colours(&String::from_utf8_lossy(other))));
     let (of_junit, text) = junit::read_within(&text);
-    cases.extend(of_junit);
+    // A passing case may print a document, as the test of a report's writer does.
+    let has_successes = lines.len() < rest.lines().count();
+    cases.extend(if has_successes { junit::read_within(&lines.join("\n")).0 } else { of_junit });
     (cases, text)
 }
 

@@ -167,5 +167,14 @@ pub(super) fn read(lines: &[&str], other: &str) -> Vec<Case> {
         };
         cases.extend(runner.failures(&lines[first..]));
     }
+    // Cargo runs several programs, and the output of the last may have been cut off before its failures.
+    let last = lines.iter().rposition(|line| cargo::is_summary(line)).map_or(&[][..], |at| &lines[at..]);
+    let unfinished =
+        Vec::from_iter(last.iter().filter(|it| it.starts_with("test ")).filter_map(|it| unexplained(it)));
+    for case in unfinished {
+        if !cases.iter().any(|it| it.name == case.name && it.state.cause().is_some()) {
+            cases.push(case);
+        }
+    }
     cases
 }

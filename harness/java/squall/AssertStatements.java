@@ -1,22 +1,28 @@
 package squall;
 
+import java.io.File;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.CodeSource;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Java skips {@code assert} without {@code -ea}, so a check that uses it could never fail. */
 final class AssertStatements {
+  /** The compiler adds this field to each class that has the statement. */
+  private static final Pattern IN_CLASS = Pattern.compile("\\$assertionsDisabled");
+
+  private static final Pattern IN_SOURCE = Pattern.compile("(?m)(^|[;{}):]|else)\\s*assert\\b");
+
   private AssertStatements() {}
 
-  /** Refuses a workload without assertions if a class in its folder or jar has one. */
+  /** Refuses a workload without assertions if its jar or a folder of the class path has one. */
   static void require(Class<?> workload) {
     if (workload.desiredAssertionStatus()) {
       return;
@@ -33,39 +39,40 @@ final class AssertStatements {
   }
 
   private static String find(Class<?> workload) throws IOException, URISyntaxException {
-    CodeSource source = workload.getProtectionDomain().getCodeSource();
-    Path place = Path.of(source.getLocation().toURI());
-    if (Files.isDirectory(place)) {
-      return findBelow(place);
+    Path place = Path.of(workload.getProtectionDomain().getCodeSource().getLocation().toURI());
+    List<Path> folders = new ArrayList<>();
+    for (String entry : System.getProperty("java.class.path").split(File.pathSeparator)) {
+      folders.add(Path.of(entry));
     }
-    if (place.toString().endsWith(".jar")) {
+    folders.removeIf(it -> it.toString().isEmpty() || !Files.isDirectory(it));
+    String found;
+    if (place.toString().endsWith(".java")) {
+      found = findBelow(place.getParent(), ".java", IN_SOURCE);
+    } else if (Files.isDirectory(place)) {
+      found = findBelow(place, ".class", IN_CLASS);
+    } else {
       try (FileSystem jar = FileSystems.newFileSystem(place)) {
-        return findBelow(jar.getPath("/"));
+        found = findBelow(jar.getPath("/"), ".class", IN_CLASS);
       }
     }
-    // A program that is run from its source has no class files.
-    String name = workload.getName().replace('.', '/') + ".class";
-    try (InputStream file = workload.getResourceAsStream("/" + name)) {
-      return hasAssert(file.readAllBytes()) ? name : null;
+    for (Path folder : folders) {
+      found = found == null ? findBelow(folder, ".class", IN_CLASS) : found;
     }
+    return found;
   }
 
-  private static String findBelow(Path root) throws IOException {
-    List<Path> classes;
+  private static String findBelow(Path root, String ending, Pattern sign) throws IOException {
+    List<Path> files;
     try (Stream<Path> all = Files.walk(root)) {
-      classes = all.filter(it -> it.toString().endsWith(".class")).sorted().toList();
+      files = all.filter(it -> it.toString().endsWith(ending)).sorted().toList();
     }
-    for (Path file : classes) {
+    for (Path file : files) {
       Path name = root.relativize(file);
-      if (!name.startsWith("squall") && hasAssert(Files.readAllBytes(file))) {
+      if (!name.startsWith("squall")
+          && sign.matcher(Files.readString(file, StandardCharsets.ISO_8859_1)).find()) {
         return name.toString();
       }
     }
     return null;
-  }
-
-  /** The compiler adds this field to each class that has the statement. */
-  private static boolean hasAssert(byte[] code) {
-    return new String(code, StandardCharsets.ISO_8859_1).contains("$assertionsDisabled");
   }
 }

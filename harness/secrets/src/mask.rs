@@ -15,8 +15,6 @@ use crate::secret::{BYTES_MIN, GUESSED_BYTES_MIN, Scope, UNNAMED_BYTES_MIN, is_o
 const PART_BYTES: usize = 24;
 /// Of a shorter one, each piece of this length is masked in output.
 const PIECE_BYTES: usize = 12;
-/// The same goes for a passphrase up to this length.
-const PHRASE_BYTES_MAX: usize = 256;
 /// A larger secret is masked only as it is, because its spellings would take too much memory.
 const ENCODED_BYTES_MAX: usize = 16 << 10;
 /// What follows a buffer that a trace of system calls has cut, perhaps within a secret, and the longest such buffer.
@@ -70,14 +68,6 @@ impl Mask {
                     .windows(PIECE_BYTES)
                     .filter(|it| is_token && str::from_utf8(it).is_ok_and(|it| !is_ordinary(it)));
                 pieces.for_each(|piece| mask.insert(piece, scope.min(Scope::Reports)));
-                // A passphrase reads like ordinary words, but its pieces with a blank are no names or keys.
-                let is_phrase =
-                    secret.is_sensitive() && scope == Scope::Everywhere && line.len() <= PHRASE_BYTES_MAX;
-                let pieces = line
-                    .as_bytes()
-                    .windows(PIECE_BYTES)
-                    .filter(|it| is_phrase && it.trim_ascii().contains(&b' '));
-                pieces.for_each(|piece| mask.insert(piece, Scope::Output));
                 let segments =
                     route_segments(line).filter(|_| secret.is_sensitive() && secret.value.trim() == line);
                 for segment in segments.filter(|it| !public.iter().any(|name| name.contains(it))) {
@@ -299,10 +289,9 @@ mod tests {
     }
 
     #[test]
-    fn a_program_may_cut_a_passphrase_without_a_mark() {
-        let mask = of("DB_PASSWORD", "walnut crimson harbor lantern");
-        assert_eq!(mask.text("a walnut crimson ha | b"), format!("a {} | b", "*".repeat(17)));
-        assert!(!mask.for_sources().matches(b"walnut crimson ha"));
+    fn words_of_a_passphrase_stay_in_a_signature() {
+        let line = "the replica is stale in production mode";
+        assert_eq!(of("SECRET_KEY", "change me in production").without_values(line), line);
     }
 
     #[test]

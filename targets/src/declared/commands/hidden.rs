@@ -36,7 +36,7 @@ pub(super) enum Hidden {
     Error,
     /// A script has caught it outside any function, and so has probably not gone on.
     Caught,
-    /// Only its output has the results of a suite, and the end of that is missing.
+    /// The end of its output is missing, and nothing else has its results.
     Cut,
     /// A case of Python has passed, but its `async` body was never awaited.
     Unawaited,
@@ -51,7 +51,7 @@ impl Hidden {
     pub fn doubt(self) -> Option<&'static str> {
         match self {
             Hidden::Unseen | Hidden::Outage | Hidden::Error | Hidden::Returned | Hidden::Caught => None,
-            Hidden::Cut => Some("squall has not got the results of all its cases"),
+            Hidden::Cut => Some("squall has not got the end of its output"),
             Hidden::Unawaited => Some("the body of a test case had not run"),
             Hidden::Failure => Some("it had printed a failure"),
             Hidden::Death => Some("a thread or a process of it had died"),

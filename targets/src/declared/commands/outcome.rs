@@ -17,7 +17,8 @@ use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
 const QUOTED: usize = 3;
 const QUOTED_LINES: usize = 16;
 /// Providers keep no more of a stream, and the rest may have had a wrong answer.
-const STREAM_BYTES_MAX: usize = 16 << 20;
+pub(super) const STREAM_BYTES_MAX: usize = 16 << 20;
+pub(super) const CUT: &str = "only the first 16 MiB are kept; let it print less";
 
 /// What an execution has left behind.
 #[derive(Debug, Default)]
@@ -74,10 +75,10 @@ impl Reader {
         let [(mut cases, stdout), (more, stderr)] =
             [suite::read(&traces.stdout, &traces.stderr), suite::read(&traces.stderr, &traces.stdout)];
         cases.extend(more);
-        if !traces.reports.is_empty() {
+        execution.withheld.extend(traces.reports.iter().map(Report::printed));
+        if traces.reports.iter().any(Report::has_cases) {
             // The files name the same cases in another way.
-            cases = traces.reports.iter().flat_map(Report::cases).collect();
-            execution.withheld.extend(traces.reports.iter().map(Report::printed));
+            cases = traces.reports.iter().filter(|it| it.has_cases()).flat_map(Report::cases).collect();
         }
         let mut cases = suite::with_reported(&traces.reported, cases);
         execution.whole =
@@ -102,8 +103,7 @@ impl Reader {
         if execution.ended == Ended::Passed {
             let is_only_printed = is_suite && traces.reported.is_empty() && traces.reports.is_empty();
             let weight = if is_only_printed { Hidden::Cut } else { Hidden::Unseen };
-            let rest =
-                is_cut.then(|| (weight, "only the first 16 MiB are kept; let it print less".to_owned()));
+            let rest = is_cut.then(|| (weight, CUT.to_owned()));
             let worst = super::hidden::worst(&self.rules, execution, &cases);
             // An error that only gets a warning says less than that.
             execution.hidden = worst.clone().filter(|it| it.0.doubt().is_some()).or(rest).or(worst);

@@ -10,6 +10,9 @@ use super::suite::{self, Case};
 const OF_MAVEN: [&str; 3] =
     ["target/*-reports/TEST-*.xml", "*/target/*-reports/TEST-*.xml", "*/*/target/*-reports/TEST-*.xml"];
 
+/// The end of the name of a file to which Maven redirects a class's output. Only this has what its fixtures have printed.
+const REDIRECTED: &str = "-output.txt";
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Report {
     path: String,
@@ -22,7 +25,12 @@ pub(super) struct Report {
 impl Report {
     /// A runner may put the output of its cases only into its report.
     pub fn printed(&self) -> Withheld {
-        Withheld { text: suite::printed_in_junit(&self.xml), has_died: false }
+        let text = if self.has_cases() { suite::printed_in_junit(&self.xml) } else { self.xml.clone() };
+        Withheld { text, has_died: false }
+    }
+
+    pub fn has_cases(&self) -> bool {
+        !self.path.ends_with(REDIRECTED)
     }
 
     /// A file that cannot be read may have had a failure, so it is one.
@@ -41,11 +49,17 @@ impl Executor<'_> {
     /// The files that the description's `reports` match now, by default those of Maven. `None` if they cannot be read.
     pub(super) async fn reports(&self, node: usize) -> Option<Vec<Report>> {
         const PRINT: &str = r#"IFS=; for pattern; do for f in $pattern; do
-            if [ -f "$f" ]; then printf '\0%s\0' "$f"; stat -c '%y %.6Y' -- "$f" 2>/dev/null; printf '\0'; cat -- "$f" || exit; fi
+            [ -f "$f" ] || continue
+            printf '\0%s\0' "$f"; stat -c '%y %.6Y' -- "$f" 2>/dev/null; printf '\0'
+            case $f in
+                *-output.txt) grep -a -A 20 -m 50 -e 'Exception in thread "' -e AssertionError -- "$f" | tr -d '\000' ;;
+                *) cat -- "$f" || exit ;;
+            esac
         done; done"#;
         let mut patterns = Vec::from_iter(self.test.reports.iter().map(|it| self.render_for(it, node)));
         if patterns.is_empty() && self.test.concurrency() == 1 && self.test.runs_maven() {
-            patterns = OF_MAVEN.map(str::to_owned).into();
+            let outputs = OF_MAVEN.map(|it| it.replace("TEST-*.xml", &format!("*{REDIRECTED}")));
+            patterns = [OF_MAVEN.map(str::to_owned), outputs].concat();
         } else if patterns.is_empty() {
             return Some(Vec::new());
         }

@@ -229,7 +229,8 @@ fn a_power_loss_empties_memory(provider: &str) {
         "mkdir /run/app/lock /dev/shm/lock && ! grep . /run/pid && echo 1 >/run/pid && exec {dir}/counter"
             .into();
     project.write("target.yaml", &target.to_string());
-    let run = format!("run campaign.yaml --provider {provider}");
+    // With some seeds, no operation falls into the short fault.
+    let run = format!("run campaign.yaml --provider {provider} --seed 1");
     project.squall(1, &run);
     project.write("campaign.yaml", &CAMPAIGN.replace("kill", "power-loss"));
     project.squall(0, &run);

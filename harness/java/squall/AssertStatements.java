@@ -18,7 +18,12 @@ final class AssertStatements {
   /** The compiler adds this field to each class that has the statement. */
   private static final Pattern IN_CLASS = Pattern.compile("\\$assertionsDisabled");
 
-  private static final Pattern IN_SOURCE = Pattern.compile("(?m)(^|[;{}):]|else)\\s*assert\\b");
+  private static final Pattern IN_SOURCE = Pattern.compile("\\bassert\\b");
+
+  /** Comments, text blocks, strings and characters. */
+  private static final Pattern NO_CODE =
+      Pattern.compile(
+          "(?s)//[^\\n]*+|/\\*.*?\\*/|\"\"\".*?\"\"\"|\"(?:[^\"\\\\]++|\\\\.)*+\"|'\\\\?.'");
 
   private AssertStatements() {}
 
@@ -31,7 +36,7 @@ final class AssertStatements {
     try {
       found = find(workload);
     } catch (IOException | URISyntaxException | RuntimeException unreadable) {
-      found = "a class that cannot be read";
+      found = "any class that cannot be read (" + unreadable + ")";
     }
     if (found != null) {
       throw new Mistake("Java would skip `assert` in " + found + "; add `-ea` to the client's command");
@@ -47,7 +52,13 @@ final class AssertStatements {
     folders.removeIf(it -> it.toString().isEmpty() || !Files.isDirectory(it));
     String found;
     if (place.toString().endsWith(".java")) {
-      found = findBelow(place.getParent(), ".java", IN_SOURCE);
+      // Java looks for other sources from the root of the packages on.
+      Path root = place.getParent();
+      String folder = workload.getPackageName().replace('.', '/');
+      if (!folder.isEmpty() && root.endsWith(folder)) {
+        root = root.resolve("../".repeat(Path.of(folder).getNameCount())).normalize();
+      }
+      found = findBelow(root, ".java", IN_SOURCE);
     } else if (Files.isDirectory(place)) {
       found = findBelow(place, ".class", IN_CLASS);
     } else {
@@ -64,12 +75,13 @@ final class AssertStatements {
   private static String findBelow(Path root, String ending, Pattern sign) throws IOException {
     List<Path> files;
     try (Stream<Path> all = Files.walk(root)) {
-      files = all.filter(it -> it.toString().endsWith(ending)).sorted().toList();
+      files = all.filter(it -> it.toString().endsWith(ending) && Files.isRegularFile(it)).sorted().toList();
     }
     for (Path file : files) {
       Path name = root.relativize(file);
-      if (!name.startsWith("squall")
-          && sign.matcher(Files.readString(file, StandardCharsets.ISO_8859_1)).find()) {
+      String text = Files.readString(file, StandardCharsets.ISO_8859_1);
+      String code = sign == IN_SOURCE ? NO_CODE.matcher(text).replaceAll(" ") : text;
+      if (!name.startsWith("squall") && sign.matcher(code).find()) {
         return name.toString();
       }
     }

@@ -21,7 +21,7 @@ use squall_facts::Wordings;
 use super::collapse;
 use super::execute::{Ended, Execution, Executor};
 use super::hidden::{self, Hidden};
-use super::outcome::{CUT, STREAM_BYTES_MAX};
+use super::outcome::CUT;
 use super::plan::{Kind, TestCommand};
 use super::stops::{self, Said};
 use super::suite::Rules;
@@ -135,7 +135,7 @@ impl<'a> Crashes<'a> {
 
     /// There is no network, so an error such as `EOFError` is no outage.
     fn hidden(&self, execution: &Execution) -> Option<(Hidden, String)> {
-        let rest = (execution.whole.len() >= STREAM_BYTES_MAX).then(|| (Hidden::Cut, CUT.to_owned()));
+        let rest = execution.is_cut.then(|| (Hidden::Cut, CUT.to_owned()));
         let (weight, message) = hidden::worst(&self.rules, execution, &[]).max(rest)?;
         let weight = match weight {
             Hidden::Outage => Hidden::Death,

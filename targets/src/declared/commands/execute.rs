@@ -61,6 +61,8 @@ pub(super) struct Execution {
     pub whole: String,
     /// The errors that only squall's reporters have seen.
     pub withheld: Vec<super::reporters::Withheld>,
+    /// Whether the end of a stream is missing. Only set without a reader.
+    pub is_cut: bool,
     /// A command that names no test cases is one itself.
     pub cases: Vec<Case>,
     /// Whether it has named the cases that have failed.
@@ -88,6 +90,7 @@ impl Execution {
             invoked,
             whole: String::new(),
             withheld: Vec::new(),
+            is_cut: false,
             cases: Vec::new(),
             has_failed_cases: false,
             is_declared_wrong: false,
@@ -391,7 +394,7 @@ impl<'a> Executor<'a> {
             let is_of_workload = matches!(command.kind, Kind::Parallel | Kind::Control);
             traces.may_have_leftovers = is_of_workload && on.was_harmed() && !self.untidy().is_empty();
             if let Some((stale, now)) = stale.zip(self.reports(node).await) {
-                traces.has_reports = !now.is_empty();
+                traces.has_reports = now.iter().any(super::reports::Report::has_cases);
                 traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
             traces.is_calm = !on.was_harmed();
@@ -422,6 +425,7 @@ impl<'a> Executor<'a> {
             }
         }
         if self.reader.is_none() {
+            execution.is_cut = traces.is_cut();
             execution.whole =
                 [&traces.stdout, &traces.stderr].map(|it| String::from_utf8_lossy(it)).join("\n");
         }

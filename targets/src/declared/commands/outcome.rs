@@ -17,7 +17,7 @@ use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
 const QUOTED: usize = 3;
 const QUOTED_LINES: usize = 16;
 /// Providers keep no more of a stream, and the rest may have had a wrong answer.
-pub(super) const STREAM_BYTES_MAX: usize = 16 << 20;
+const STREAM_BYTES_MAX: usize = 16 << 20;
 pub(super) const CUT: &str = "only the first 16 MiB are kept; let it print less";
 
 /// What an execution has left behind.
@@ -37,6 +37,12 @@ pub(super) struct Traces {
     pub may_hide_outage: bool,
     /// Whether it has ended before any fault.
     pub is_calm: bool,
+}
+
+impl Traces {
+    pub fn is_cut(&self) -> bool {
+        self.stdout.len().max(self.stderr.len()) >= STREAM_BYTES_MAX
+    }
 }
 
 /// Reads the executions of one run.
@@ -94,7 +100,7 @@ impl Reader {
             cases.retain(|case| case.state.cause().is_none());
         }
         let is_suite = !cases.is_empty();
-        let is_cut = traces.stdout.len().max(traces.stderr.len()) >= STREAM_BYTES_MAX;
+        let is_cut = traces.is_cut();
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
         if execution.ended == Ended::Passed && has_failure {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.

@@ -52,16 +52,18 @@ impl Executor<'_> {
             [ -f "$f" ] || continue
             printf '\0%s\0' "$f"; stat -c '%y %.6Y' -- "$f" 2>/dev/null; printf '\0'
             case $f in
-                *-output.txt) grep -a -A 20 -m 50 -e 'Exception in thread "' -e AssertionError -- "$f" | tr -d '\000' ;;
+                *-output.txt) tr -d '\000' <"$f" ;;
                 *) cat -- "$f" || exit ;;
             esac
         done; done"#;
         let mut patterns = Vec::from_iter(self.test.reports.iter().map(|it| self.render_for(it, node)));
         if patterns.is_empty() && self.test.concurrency() == 1 && self.test.runs_maven() {
-            let outputs = OF_MAVEN.map(|it| it.replace("TEST-*.xml", &format!("*{REDIRECTED}")));
-            patterns = [OF_MAVEN.map(str::to_owned), outputs].concat();
+            patterns = OF_MAVEN.map(str::to_owned).into();
         } else if patterns.is_empty() {
             return Some(Vec::new());
+        }
+        if self.test.runs_maven() {
+            patterns.extend(OF_MAVEN.map(|it| it.replace("TEST-*.xml", &format!("*{REDIRECTED}"))));
         }
         let argv =
             Vec::from_iter(["/bin/sh", "-c", PRINT, "sh"].into_iter().chain(patterns.iter().map(|it| &**it)));

@@ -1131,6 +1131,13 @@ TWISTS: dict[str, Twist] = {
     "suite-gets-429": Twist(
         SUITE, {"bug": "sheds-load"}, named="around outages", is_innocent=True, weight=1
     ),
+    "suite-gets-errors-in-json": Twist(
+        SUITE,
+        {"bug": "reports-errors-in-json"},
+        named="around outages",
+        is_innocent=True,
+        weight=1,
+    ),
     "suite-gets-an-injected-404": Twist(
         {**SUITE, "trial": "campaign"},
         change=services.answer_the_suite_with_404,

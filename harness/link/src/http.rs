@@ -10,7 +10,7 @@ pub struct Statuses {
     /// Replies with 502, 503 or 504, by which a server says that it cannot reach what is behind it.
     pub outages: u64,
     /// Other replies from 500 on, which may mean the same, or a full disk, and 408 and 429, which ask for another try. 501 and
-    /// 505 are about the request.
+    /// 505 are about the request. Also [errors in JSON](crate::json) that no status explains.
     pub errors: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
@@ -18,8 +18,19 @@ pub struct Statuses {
     pub hidden: u64,
     /// The ports of the last outage, whose body may come in further segments.
     ports: [u16; 2],
+    /// The same for the last reply with a status other than 2xx.
+    explained: [u16; 2],
     /// The sender's port if it has spoken the protocol of PostgreSQL or MySQL, which agree on TLS in plain text.
     database: u16,
+}
+
+/// What a segment shows beyond its head.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Signs {
+    /// See [`crate::http2::has_error`].
+    pub has_hidden_error: bool,
+    /// See [`crate::json::has_error`].
+    pub has_error_in_json: bool,
 }
 
 /// Whether these digits begin with a status of the kinds `outages` or `errors`.
@@ -35,7 +46,7 @@ impl Statuses {
 
     /// The reverse of [`Statuses::numbers`].
     pub const fn of([outages, errors, others, hidden]: [u64; 4]) -> Statuses {
-        Statuses { outages, errors, others, hidden, ports: [0; 2], database: 0 }
+        Statuses { outages, errors, others, hidden, ports: [0; 2], explained: [0; 2], database: 0 }
     }
 
     /// The counts, as the result of a system call.
@@ -55,12 +66,23 @@ impl Statuses {
             [b'H', b'T', b'T', b'P', b'/', b'1', b'.', _, b' ', status @ ..] => {
                 let is_outage = matches!(status, [b'5', b'0', b'2'..=b'4', ..]);
                 self.ports = if is_outage { ports } else { [0; 2] };
+                if !status.starts_with(b"2") {
+                    self.explained = ports;
+                } else if self.explained == ports {
+                    self.explained = [0; 2];
+                }
                 self.outages += u64::from(is_outage);
                 self.errors += u64::from(asks_to_wait(status) && !is_outage);
                 self.others += u64::from(!is_outage);
             }
             _ => self.others += u64::from(ports != self.ports),
         }
+    }
+
+    /// Counts what lies beyond the head of the segment that was added last.
+    pub fn add_signs(&mut self, ports: [u16; 2], signs: Signs) {
+        self.hidden += u64::from(signs.has_hidden_error);
+        self.errors += u64::from(signs.has_error_in_json && ports != self.explained);
     }
 }
 
@@ -85,6 +107,18 @@ mod tests {
         ] {
             seen.add([80, port], head.as_bytes());
             assert_eq!(seen.numbers()[..3], expected, "{head}");
+        }
+    }
+
+    #[test]
+    fn an_error_in_a_later_segment_counts_unless_its_own_status_was_one() {
+        let mut seen = Statuses::NONE;
+        for (heads, expected) in [([400, 200], 0), ([200, 200], 1), ([200, 400], 2)] {
+            for (port, status) in (1..).zip(heads) {
+                seen.add([80, port], format!("HTTP/1.1 {status}").as_bytes());
+            }
+            seen.add_signs([80, 1], Signs { has_error_in_json: true, ..Signs::default() });
+            assert_eq!(seen.errors, expected, "{heads:?}");
         }
     }
 

@@ -13,6 +13,8 @@ mod draws;
 pub mod http;
 #[doc(hidden)]
 pub mod http2;
+#[doc(hidden)]
+pub mod json;
 mod link;
 mod policy;
 #[doc(hidden)]

@@ -14,6 +14,7 @@ use std::sync::atomic::Ordering;
 
 use squall_cluster::Endpoint;
 use squall_cluster::network::{NAME_SERVER, Naming};
+use squall_link::json;
 
 use crate::diversion::Ends;
 use crate::links::Table;
@@ -338,11 +339,13 @@ impl Forwarder {
         let is_reset =
             view.and_then(|view| view.control()).is_some_and(|(flags, _)| flags & packet::RST != 0);
         let mut head = [0; squall_link::http::HEAD];
-        let mut has_hidden_error = false;
+        let mut signs = squall_link::http::Signs::default();
         let ports = view.and_then(|view| {
             let (ports, payload) = (view.ports()?, view.tcp_payload().filter(|it| !it.is_empty())?);
-            has_hidden_error = squall_link::http2::has_error(payload.len(), |at| payload[at]);
             head.iter_mut().zip(payload).for_each(|(to, byte)| *to = *byte);
+            signs.has_hidden_error = squall_link::http2::has_error(payload.len(), |at| payload[at]);
+            signs.has_error_in_json =
+                json::may_have_error(&head) && json::has_error(&payload[..payload.len().min(json::WINDOW)]);
             Some(ports)
         });
         let written = self.write(port, frame, None);
@@ -350,8 +353,10 @@ impl Forwarder {
         if written {
             received.bytes += bytes;
             received.resets += u64::from(is_reset);
-            ports.into_iter().for_each(|ports| received.statuses.add(ports.into(), &head));
-            received.statuses.hidden += u64::from(has_hidden_error);
+            if let Some(ports) = ports.map(Into::into) {
+                received.statuses.add(ports, &head);
+                received.statuses.add_signs(ports, signs);
+            }
             counters.delivered += count;
             counters.delivered_bytes += (frame.len() - HEADROOM) as u64;
         } else {

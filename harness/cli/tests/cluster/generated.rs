@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 192] = [
+const NIGHTLY: [(&str, &str, &str); 193] = [
     ("coloured_states", "1-2", "twist=two-leaders state=console colours=yes"),
     ("thread_of_a_case_in_rust", "2", "twist=case-checks-in-a-thread-of-rust report=cargo trial=run"),
     (
@@ -69,6 +69,7 @@ const NIGHTLY: [(&str, &str, &str); 192] = [
     ("unread_result_of_a_pool", "1-2", "twist=result-is-not-asked package=python"),
     ("emptied_check_beside_an_update", "1", "twist=check-is-emptied-beside-an-update trial=replay"),
     ("shed_load", "1-2", "twist=suite-gets-429"),
+    ("errors_in_json", "1-2", "twist=suite-gets-errors-in-json"),
     ("model_with_numbers_as_keys", "1-2", "twist=model-has-numbers-as-keys package=python"),
     ("returned_check", "1-2", "twist=case-returns-its-check report=unittest"),
     ("raised_missing_file", "1-2", "twist=file-is-not-found package=python"),

@@ -78,6 +78,8 @@ def order(path: str, _key: str) -> tuple[int, bytes]:
                 return 200, RECEIPT
     if BUG == "caches-an-error" and path.startswith("/pages/"):
         failed_pages.add(path)
+    if BUG == "reports-errors-in-json":
+        return 200, b'{"data": null, "errors": [{"message": "try later"}]}'
     return 429 if BUG == "sheds-load" else 503, b""
 
 

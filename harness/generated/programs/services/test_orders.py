@@ -17,7 +17,8 @@ def post(path: str) -> tuple[bool, bytes]:
         app = http.client.HTTPSConnection("app", 7000, timeout=2, context=context)
     app.request("POST", path)
     reply = app.getresponse()
-    return reply.status == 200, reply.read()
+    body = reply.read()
+    return reply.status == 200 and b'"errors"' not in body, body
 
 
 class Orders(unittest.TestCase):

@@ -1,6 +1,6 @@
 //! The simulation's directed links: applies the link model and counts its decisions.
 
-use squall_link::http::Statuses;
+use squall_link::http::{Signs, Statuses};
 use squall_link::{Draws, Fate, Packet, Policy, Purpose};
 
 use crate::Random;
@@ -204,14 +204,9 @@ impl Links {
     }
 
     /// Counts the data of a connection that begins with `head`.
-    pub(crate) fn count_status(
-        &mut self,
-        Route { from, to, ports }: Route,
-        head: &[u8],
-        has_hidden_error: bool,
-    ) {
+    pub(crate) fn count_status(&mut self, Route { from, to, ports }: Route, head: &[u8], signs: Signs) {
         self.states[from][to].statuses.add(ports, head);
-        self.states[from][to].statuses.hidden += u64::from(has_hidden_error);
+        self.states[from][to].statuses.add_signs(ports, signs);
     }
 
     pub(crate) fn statuses(&self, from: usize, to: usize) -> Statuses {

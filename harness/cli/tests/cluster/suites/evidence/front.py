@@ -1,6 +1,6 @@
 """Passes the path of each request of HTTP on to `server.py`. The argument is its status while that is away, except for `static`.
 
-It uses TLS if `both.pem` is beside it.
+With the status 200, it reports that in JSON. It uses TLS if `both.pem` is beside it.
 """
 
 import contextlib
@@ -32,4 +32,5 @@ while True:
             status = b"500"
         is_pool_stale = not length or is_pool_stale and request != b"audit"
         peer.sendall(b"HTTP/1.0 %s -\r\n\r\n" % status)
-        peer.sendall(length or b"-1")
+        error = b'{"errors":["no database"]}' if sys.argv[1] == "200" else b"-1"
+        peer.sendall(length or error)

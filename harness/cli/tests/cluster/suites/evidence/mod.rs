@@ -93,6 +93,7 @@ pub fn an_outage_behind_a_server_convicts_nobody(provider: &str) {
         ("AsksAFront", 500, "none", 2, "a status from 500 on"),
         ("AsksAFront", 507, "none", 2, "a status from 500 on"),
         ("AsksAFront", 429, "none", 2, "408 or 429"),
+        ("AsksAFront", 200, "none", 2, "an error in JSON"),
         ("PollsAFront", 503, "forgets", 0, "TimeoutError: the list stays short"),
         ("ExpectsAnError", 503, "starts-slowly", 0, "around outages"),
         ("ExpectsMaintenance", 503, "starts-slowly", 2, "a status from 500 on"),

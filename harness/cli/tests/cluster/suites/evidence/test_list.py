@@ -184,7 +184,7 @@ def get(request):
     with socket.create_connection(("app", 8000), 5) as peer, peer.makefile() as reply:
         peer.sendall(f"GET /{request} HTTP/1.0\r\n\r\n".encode())
         words = reply.read().split()
-    return int(words[-1]) if words[1:2] == ["200"] else None
+    return int(words[-1]) if words[1:2] == ["200"] and "}" not in words[-1] else None
 
 
 class AsksAFront(unittest.TestCase):

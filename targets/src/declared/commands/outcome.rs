@@ -17,7 +17,7 @@ use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
 const QUOTED: usize = 3;
 const QUOTED_LINES: usize = 16;
 /// Providers keep no more of a stream, and the rest may have had a wrong answer.
-const STREAM_BYTES_MAX: usize = 16 << 20;
+pub(super) const STREAM_BYTES_MAX: usize = 16 << 20;
 pub(super) const CUT: &str = "only the first 16 MiB are kept; let it print less";
 
 /// What an execution has left behind.
@@ -41,7 +41,11 @@ pub(super) struct Traces {
 
 impl Traces {
     pub fn is_cut(&self) -> bool {
-        self.stdout.len().max(self.stderr.len()) >= STREAM_BYTES_MAX
+        self.stdout.len().max(self.stderr.len()) >= STREAM_BYTES_MAX || self.lacks_reports()
+    }
+
+    fn lacks_reports(&self) -> bool {
+        self.reports.iter().any(|it| it.is_cut)
     }
 }
 
@@ -108,7 +112,7 @@ impl Reader {
         }
         if execution.ended == Ended::Passed {
             let is_only_printed = is_suite && traces.reported.is_empty() && traces.reports.is_empty();
-            let weight = if is_only_printed { Hidden::Cut } else { Hidden::Unseen };
+            let weight = if is_only_printed || traces.lacks_reports() { Hidden::Cut } else { Hidden::Unseen };
             let rest = is_cut.then(|| (weight, CUT.to_owned()));
             let worst = super::hidden::worst(&self.rules, execution, &cases);
             // An error that only gets a warning says less than that.

@@ -3,6 +3,7 @@
 use squall_cluster::Exit;
 
 use super::execute::Executor;
+use super::outcome::STREAM_BYTES_MAX;
 use super::reporters::Withheld;
 use super::suite::{self, Case};
 
@@ -20,6 +21,8 @@ pub(super) struct Report {
     /// empty in an image without `stat`.
     written: String,
     xml: String,
+    /// Whether squall has stopped reading in this file, and so may lack later ones too.
+    pub is_cut: bool,
 }
 
 impl Report {
@@ -71,7 +74,10 @@ impl Executor<'_> {
         let text = String::from_utf8_lossy(&output.stdout);
         let parts: Vec<&str> = text.split('\0').skip(1).collect();
         let files = parts.as_chunks::<3>().0.iter().map(|report| report.map(str::to_owned));
-        Some(files.map(|[path, written, xml]| Report { path, written, xml }).collect())
+        let mut reports =
+            Vec::from_iter(files.map(|[path, written, xml]| Report { path, written, xml, is_cut: false }));
+        reports.last_mut().into_iter().for_each(|it| it.is_cut = output.stdout.len() >= STREAM_BYTES_MAX);
+        Some(reports)
     }
 }
 
@@ -84,6 +90,29 @@ mod tests {
     use super::*;
 
     #[test]
+    fn redirected_output_counts_and_its_end_must_not_be_missing() {
+        let error = "Exception in thread \"a\" java.lang.AssertionError: lost\n\tat T.run(T.java:9)";
+        for (text, is_cut, expected) in
+            [(error, false, Some(Hidden::Death)), ("fine", true, Some(Hidden::Cut)), ("fine", false, None)]
+        {
+            let report = |path: &str, xml: &str, is_cut| Report {
+                path: path.into(),
+                written: String::new(),
+                xml: xml.into(),
+                is_cut,
+            };
+            let reports = vec![
+                report("TEST-T.xml", "<testsuite><testcase name='put'/></testsuite>", false),
+                report("T-output.txt", text, is_cut),
+            ];
+            let mut execution = Execution::new(Ended::Passed, String::new(), String::new(), None);
+            let traces = Traces { reports, ..Traces::default() };
+            Reader::new(&TestOf::default()).complete("test", &mut execution, &traces);
+            assert_eq!(execution.hidden.map(|it| it.0), expected, "{text}");
+        }
+    }
+
+    #[test]
     fn a_dead_thread_counts_wherever_a_report_has_it() {
         let error = "<system-err>Exception in thread \"a\" java.lang.AssertionError: lost\n\tat T.run(T.java:9)</system-err>";
         for (in_case, in_suite, expected) in
@@ -91,7 +120,7 @@ mod tests {
         {
             let xml = format!("<testsuite><testcase name='put'>{in_case}</testcase>{in_suite}</testsuite>");
             let printed = Traces { stdout: xml.clone().into(), ..Traces::default() };
-            let report = Report { path: "T.xml".into(), written: String::new(), xml };
+            let report = Report { path: "T.xml".into(), written: String::new(), xml, is_cut: false };
             for traces in [printed, Traces { reports: vec![report], ..Traces::default() }] {
                 let mut execution = Execution::new(Ended::Passed, String::new(), String::new(), None);
                 Reader::new(&TestOf::default()).complete("test", &mut execution, &traces);

@@ -28,12 +28,7 @@ const ITEMS_MAX: usize = 8;
 
 /// A value for an explanation; a long one is cut.
 pub(super) fn brief(value: &Value) -> String {
-    shortened(&value.to_string(), VALUE_MAX)
-}
-
-/// At most `most` characters of a text, and an ellipsis if it has more.
-pub(super) fn shortened(text: &str, most: usize) -> String {
-    text.char_indices().nth(most).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+    squall_facts::first_chars(&value.to_string(), VALUE_MAX)
 }
 
 /// The first items of a list for an explanation, and the number of the others.

@@ -24,7 +24,7 @@ use self::facts::{Change, Facts, Said, Slice, Watched};
 use self::log::{Before, Log};
 use super::findings::{Cover, Findings, judge};
 use super::reading::{Reader, Stop, in_time};
-use super::report::{anomaly, shortened};
+use super::report::anomaly;
 use crate::{Anomaly, Budget, Check, Verdict};
 
 /// Judges what watchers were told.
@@ -104,7 +104,7 @@ fn one_store(
 }
 
 fn bad(kind: &str, text: String, operations: Vec<u32>) -> Anomaly {
-    anomaly(NAME, kind, shortened(&text, EXPLANATION_MAX), operations)
+    anomaly(NAME, kind, squall_facts::first_chars(&text, EXPLANATION_MAX), operations)
 }
 
 /// The highest known revision over time: (rank, revision, operation that showed it).

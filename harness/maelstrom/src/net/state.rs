@@ -323,7 +323,7 @@ impl State {
         if peer.complaints > COMPLAINTS_MAX {
             return;
         }
-        let line: String = String::from_utf8_lossy(line).chars().take(LINE_CHARS_MAX).collect();
+        let line = squall_facts::first_chars(&String::from_utf8_lossy(line), LINE_CHARS_MAX);
         if let Some(log) = &mut peer.log {
             // There is nowhere to report a failed log write.
             let _ = writeln!(log, "{COMPLAINT}{why}: {line}");

@@ -185,7 +185,12 @@ impl Project {
     fn squall(&self, code: i32, args: &str) -> Done {
         let mut command = squall();
         command.current_dir(self.0.path()).env("TMPDIR", self.0.path());
-        let done = finish(command.args(args.split(' ')).args(["--format", "json"]));
+        command.args(args.split(' ')).args(["--format", "json"]);
+        // With some seeds, no operation falls into the campaign's short fault.
+        if args.starts_with("run ") && !args.contains("--seed ") {
+            command.args(["--seed", "1"]);
+        }
+        let done = finish(&mut command);
         assert_eq!(done.code, Some(code), "{args}: {}\n{}", done.stderr, done.json);
         done
     }
@@ -229,8 +234,7 @@ fn a_power_loss_empties_memory(provider: &str) {
         "mkdir /run/app/lock /dev/shm/lock && ! grep . /run/pid && echo 1 >/run/pid && exec {dir}/counter"
             .into();
     project.write("target.yaml", &target.to_string());
-    // With some seeds, no operation falls into the short fault.
-    let run = format!("run campaign.yaml --provider {provider} --seed 1");
+    let run = format!("run campaign.yaml --provider {provider}");
     project.squall(1, &run);
     project.write("campaign.yaml", &CAMPAIGN.replace("kill", "power-loss"));
     project.squall(0, &run);

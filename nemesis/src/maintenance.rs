@@ -129,6 +129,9 @@ impl Fault for Maintain {
             let (mut done, mut refused, mut last, mut failure) = (0, 0, String::new(), None);
             loop {
                 for &node in &these {
+                    if stop.is_stopped() && done + refused > 0 {
+                        break;
+                    }
                     match ask(&deployment, &kind, node).await {
                         Ok(seen) => (done, last) = (done + 1, seen),
                         Err(why) => (refused, failure) = (refused + 1, failure.or(Some(why))),

@@ -18,6 +18,7 @@ const KEPT: i64 = 20;
 /// A snapshot is a whole number of pages followed by their SHA-256.
 const PAGE: usize = 512;
 const SHA_256: usize = 32;
+const EMPTY_PARTS_MAX: u32 = 100;
 
 #[async_trait]
 impl Maintenance for Etcd {
@@ -79,18 +80,26 @@ pub(super) async fn read_snapshot(node: usize, via: Via<'_>) -> Result<Vec<u8>, 
     if status != 200 {
         return Err(Error::Target(format!("HTTP {status}")));
     }
-    let (mut text, mut bytes) = (Vec::new(), Vec::new());
+    let (mut text, mut bytes, mut empty) = (Vec::new(), Vec::new(), 0);
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|e| {
             Error::Target(format!("the snapshot was interrupted after {} bytes: {e}", bytes.len()))
         })?;
-        text.extend(frame.into_data().unwrap_or_default());
+        text.extend_from_slice(&frame.into_data().unwrap_or_default());
         while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = text.drain(..=end).collect();
             let part = part(&line).ok_or_else(|| {
-                let said = String::from_utf8_lossy(&line[..line.len().min(200)]).into_owned();
+                let said = squall_facts::first_chars(&String::from_utf8_lossy(&line), 200);
                 Error::Target(format!("the snapshot was interrupted after {} bytes: {said}", bytes.len()))
             })?;
+            // After a failed read of its database, etcd sends empty parts without end.
+            empty = if part.is_empty() { empty + 1 } else { 0 };
+            if empty > EMPTY_PARTS_MAX {
+                return Err(Error::Target(format!(
+                    "the snapshot has only empty parts after {} bytes",
+                    bytes.len()
+                )));
+            }
             bytes.extend(part);
         }
     }

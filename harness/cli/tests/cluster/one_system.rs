@@ -33,6 +33,8 @@ pub fn tests() -> Vec<Test> {
         })
         .needs(etcd),
         Test::new("a_role_has_its_own_maintenance_tasks", tasks_of_a_role),
+        Test::new("no_task_of_maintenance_begins_after_its_fault", a_slow_task),
+        Test::new("a_snapshot_of_etcd_ends_after_a_read_error", an_endless_snapshot).needs(etcd).nightly(),
         Test::new("a_run_keeps_its_system_without_secrets", stored_without_secrets),
         Test::new("a_shipped_system_repeats_with_another_cache", another_cache).needs(python),
         Test::new("check_refuses_what_a_run_refuses", check_refuses),
@@ -124,6 +126,29 @@ fn tasks_of_a_role() {
     let done = project.ends_with(0, "run campaign.yaml --provider simulated --seed 1 --format json");
     let task = effective(&done, "maintenance").next().expect("a task that succeeded");
     assert_eq!((&task["nodes"][0], &task["evidence"]["done"]), (&"db2".into(), &1.into()));
+}
+
+fn a_slow_task() {
+    let project = Project::with(
+        "name: app\nroles:\n  db: {count: 2, command: [sleep, infinity], maintenance: {vacuum: sleep 8}}\n",
+    );
+    let campaign = "targets: [app/target.yaml]\ntime_limit: 2s\nschedule: [{at: 0s, for: 1s, fault: maintenance, on: db}]";
+    fs::write(project.path("campaign.yaml"), campaign).expect("a file");
+    let done = project.ends_with(0, "run campaign.yaml --provider simulated --seed 1 --format json");
+    let task = effective(&done, "maintenance").next().expect("a task that succeeded");
+    assert_eq!((task["nodes"].as_array().map(Vec::len), &task["evidence"]["done"]), (Some(2), &1.into()));
+}
+
+fn an_endless_snapshot() {
+    let project = Project::with(IDLE);
+    let campaign = "targets: [etcd]\nnodes: 1\nworkloads: [register]\ntime_limit: 2s\nrate: 50\nschedule:\n\
+                    - {at: 0s, for: 1s, fault: {failpoint-error: {before: read db, times: 1, bounded: false, targets: [all]}}}\n\
+                    - {at: 100ms, for: 1s, fault: {maintenance: {kinds: [snapshot], every: 300ms}}}";
+    fs::write(project.path("campaign.yaml"), campaign).expect("a file");
+    project.ends_with(0, "run campaign.yaml --provider simulated --seed 1");
+    let (history, _) =
+        squall::history::runlog::read_log_file(&project.run().join("history.jsonl.zst")).expect("a log");
+    assert!(format!("{:?}", history.faults).contains("only empty parts"), "{:?}", history.faults);
 }
 
 fn contains_anywhere(folder: &Path, text: &str) -> String {

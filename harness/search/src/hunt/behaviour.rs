@@ -32,6 +32,8 @@ const FIRST_RATE: u64 = 6;
 /// The processor seconds that the operations of a brief and of a full run may cost. A costly system gets more, because
 /// most of what its small runs cost does not depend on their operations.
 const LOAD_SECONDS: (f64, f64) = (3.0, 15.0);
+/// From so many operations on, they are most of a run's cost.
+const HEAVY_OPERATIONS: u64 = 1000;
 /// Runs that lack a rare function grow by this factor, up to so many operations.
 const GROWTH: (u64, u64) = (3, 1000);
 /// A system is costly if its cheapest run takes more processor seconds.
@@ -82,6 +84,8 @@ pub(super) struct Behaviour {
     needed: Option<u64>,
     /// The least processor seconds of a run, and of one of its operations.
     cheapest: Option<(f64, f64)>,
+    /// The processor seconds of all runs with many operations, and the sum of their operations times their nodes.
+    heavy: (f64, u64),
     /// The whole seconds that the quickest start has taken.
     start: Option<u64>,
     pub sweep: Sweep,
@@ -134,7 +138,10 @@ impl Behaviour {
         self.start = self.start.into_iter().chain(seconds).min();
     }
 
-    pub fn add_cost(&mut self, cpu_seconds: f64, operations: u64) {
+    pub fn add_cost(&mut self, cpu_seconds: f64, operations: u64, nodes: u32) {
+        if operations >= HEAVY_OPERATIONS {
+            self.heavy = (self.heavy.0 + cpu_seconds, self.heavy.1 + operations * u64::from(nodes));
+        }
         let (run, each) = self.cheapest.unwrap_or((f64::MAX, f64::MAX));
         self.cheapest = Some((run.min(cpu_seconds), each.min(cpu_seconds / operations.max(1) as f64)));
     }
@@ -178,11 +185,14 @@ impl Behaviour {
         let mut timeouts = Vec::from_iter(&self.timeouts);
         timeouts.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         timeouts.truncate(2 * TIMEOUTS.0);
+        let seconds = seconds * self.cheapest.map_or(1.0, |(run, _)| (run / COSTLY_SECONDS).max(1.0));
         Hints {
             sustained: (!self.is_synchronous).then(|| rounded(self.throughput).unwrap_or(FIRST_RATE)),
-            affordable: self
-                .cheapest
-                .map(|(run, each)| rounded(seconds * (run / COSTLY_SECONDS).max(1.0) / each).unwrap_or(1)),
+            affordable: self.cheapest.map(|(_, each)| rounded(seconds / each).unwrap_or(1)),
+            // The cheapest operations may cost a tenth of the usual ones. Only a brief run can bear that error.
+            work: (!track.is_brief && self.heavy.1 > 0)
+                .then(|| rounded(seconds * self.heavy.1 as f64 / self.heavy.0))
+                .flatten(),
             batch: (track.scenario == Scenario::Requests).then(|| self.sweep.next()).flatten(),
             needed: self.needed,
             start: self.start.filter(|it| *it > 0 && track.scenario == Scenario::Blackout),
@@ -253,6 +263,20 @@ mod tests {
             assert_eq!((hinted.as_deref(), known.worth(&inputs)), (Some(call), worth));
             known.begin(&inputs);
         }
+    }
+
+    #[test]
+    fn a_full_run_is_sized_by_the_usual_cost_of_operations() {
+        let (mut known, brief) = (Behaviour::default(), track("db", Scenario::Saturated));
+        let full = Track { is_brief: false, ..brief.clone() };
+        for (seconds, operations, nodes) in [(1.0, 4000, 1), (9.0, 100, 3), (9.0, 2000, 3)] {
+            known.add_cost(seconds, operations, nodes);
+        }
+        let sizes = [brief, full].map(|it| known.hints(&it, &mut Seed(0).fault(0)));
+        assert_eq!(
+            sizes.map(|it| (it.affordable, it.work)),
+            [(Some(10_000), None), (Some(60_000), Some(10_000))]
+        );
     }
 
     #[test]

@@ -105,7 +105,7 @@ impl Search<'_> {
             behaviour.add_throughput(observed.throughput);
         }
         if is_timed {
-            behaviour.add_cost(cpu.as_secs_f64().max(COST_MIN), run.operations.total());
+            behaviour.add_cost(cpu.as_secs_f64().max(COST_MIN), run.operations.total(), pick.plan.nodes);
         }
     }
 

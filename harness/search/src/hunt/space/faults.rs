@@ -83,8 +83,9 @@ impl Faults<'_> {
         if [Scenario::Dense, Scenario::Requests].contains(&scenario) {
             return Some(());
         }
-        // A snapshot would save what the store itself has not flushed.
-        if scenario != Scenario::Blackout {
+        // A snapshot would save what the store itself has not flushed. And clients go on until a task has ended, which a
+        // compaction may never do while they saturate the store.
+        if ![Scenario::Blackout, Scenario::Saturated].contains(&scenario) {
             self.maintenance(plan, scenario, dice);
         }
         plan.schedule = plan.schedule.drain(..).map(|step| self.scope.aim_step(step)).collect();

@@ -10,13 +10,15 @@ use squall_engine::described::OWN;
 
 use super::dice::Dice;
 use super::fixed::Open;
-use super::request::{AFFORDABLE, BRIEF, NEEDED, SIZE, START, SUSTAINED};
+use super::request::{AFFORDABLE, BRIEF, NEEDED, SIZE, START, SUSTAINED, WORK};
 use super::scenario::Scenario;
 use super::steps::share;
 use super::{saturation, timeouts};
 
 /// Sizes of a cluster, with weights, unless the target declares its own.
 const NODES: [(u32, u32); 3] = [(1, 5), (3, 10), (5, 1)];
+/// Keeps weights apart that are divided by a size.
+const WEIGHT_SCALE: u32 = 600;
 /// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
 const OPERATIONS_OF_PART: u64 = 100;
 /// A brief run has this part of the usual length and operations.
@@ -103,7 +105,15 @@ impl Sizes {
 
 /// `declared` are the target's own sizes, and `least` is the size that the user's faults and workload need.
 pub(super) fn nodes(declared: &[u32], least: u32, dice: &mut Dice<'_>) -> Option<u32> {
-    let sizes = if declared.is_empty() { NODES.to_vec() } else { declared.iter().map(|n| (*n, 1)).collect() };
+    let mut sizes =
+        if declared.is_empty() { NODES.to_vec() } else { declared.iter().map(|n| (*n, 1)).collect() };
+    // A hunt that counts processor time takes the weights as shares of that. Single nodes would otherwise get a tenth of it,
+    // although they show the bugs of storage several times as fast.
+    if dice.given::<u64>(AFFORDABLE).is_some() {
+        sizes
+            .iter_mut()
+            .for_each(|(nodes, weight)| *weight = (*weight * WEIGHT_SCALE).div_ceil((*nodes).max(1)));
+    }
     let enough: Vec<_> = sizes.iter().copied().filter(|(nodes, _)| *nodes >= least).collect();
     dice.pick("nodes", if enough.is_empty() { &sizes } else { &enough })
 }
@@ -189,5 +199,6 @@ fn most_operations(plan: &RunPlan, dice: &mut Dice<'_>) -> u64 {
         .then(|| dice.given::<u64>(SUSTAINED))
         .flatten()
         .map(|rate| rate.saturating_mul(time));
-    sustained.into_iter().chain(dice.given(AFFORDABLE)).min().unwrap_or(u64::MAX)
+    let shared = dice.given::<u64>(WORK).map(|work| work / u64::from(plan.nodes.max(1)));
+    sustained.into_iter().chain(dice.given(AFFORDABLE)).chain(shared).min().unwrap_or(u64::MAX)
 }

@@ -9,6 +9,7 @@ use super::scope::ROLE;
 pub(super) const SIZE: &str = "size";
 pub(super) const SUSTAINED: &str = "sustained";
 pub(super) const AFFORDABLE: &str = "affordable";
+pub(super) const WORK: &str = "affordable.work";
 pub(super) const NEEDED: &str = "needed";
 pub(super) const RESTARTS: &str = "restarts";
 pub(super) const START: &str = "start.seconds";
@@ -40,6 +41,8 @@ pub struct Hints {
     pub sustained: Option<u64>,
     /// The most operations that the run's processor time allows.
     pub affordable: Option<u64>,
+    /// The same for its operations times its nodes.
+    pub work: Option<u64>,
     /// The same for the crashes of a node in each round.
     pub restarts: Option<u64>,
     /// The fewest operations among which the rarest function is likely to occur.
@@ -63,6 +66,7 @@ impl Track {
             (SIZE, Some(if self.is_brief { BRIEF } else { FULL }.to_owned())),
             (SUSTAINED, number(hints.sustained)),
             (AFFORDABLE, number(hints.affordable)),
+            (WORK, number(hints.work)),
             (NEEDED, number(hints.needed)),
             (RESTARTS, number(hints.restarts)),
             (START, number(hints.start)),
@@ -79,5 +83,6 @@ impl Track {
 
 /// Whether a choice is the same in all draws for one request, so that skipping seeds cannot avoid it.
 pub fn is_requested(choice: &str) -> bool {
-    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, NEEDED, RESTARTS, START, SWEEP].contains(&choice)
+    [ROLE, Scenario::CHOICE, SIZE, SUSTAINED, AFFORDABLE, WORK, NEEDED, RESTARTS, START, SWEEP]
+        .contains(&choice)
 }

@@ -66,6 +66,29 @@ async fn a_saturated_run_is_dense_but_has_no_more_operations_than_it_can_afford(
 }
 
 #[tokio::test]
+async fn a_saturated_run_has_no_maintenance() {
+    let keys = format!("{STORE}maintenance: {{compact: 'true'}}");
+    for (scenario, expected) in [(Scenario::Races, true), (Scenario::Saturated, false)] {
+        let plans = requested(&keys, scenario, Hints::default()).await;
+        assert_eq!(plans.iter().flat_map(planned).any(|it| it.name == "maintenance"), expected, "{scenario}");
+    }
+}
+
+#[tokio::test]
+async fn larger_clusters_get_fewer_runs_and_fewer_operations_for_the_same_time() {
+    let keys = format!("{STORE}vary: {{nodes: [1, 9]}}");
+    let hints = Hints { affordable: Some(100_000), ..Hints::default() };
+    let singles = async |hints| {
+        requested(&keys, Scenario::Saturated, hints).await.iter().filter(|it| it.nodes == 1).count()
+    };
+    assert!(singles(Hints::default()).await <= 8 && singles(hints.clone()).await >= 10);
+    let hints = Hints { work: Some(2700), ..hints };
+    for plan in requested(&keys.replace("1, 9", "9"), Scenario::Saturated, hints).await {
+        assert!((290.0..310.0).contains(&(plan.rate.0.unwrap() * plan.time_limit.as_secs_f64())), "{plan:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_system_that_survives_no_crash_can_still_be_stopped() {
     for (left_out, expected) in [("crashes", &["stop"][..]), ("kill", &[])] {
         let keys = format!("{STORE}vary: {{leave_out: [{left_out}]}}");

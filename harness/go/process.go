@@ -60,6 +60,8 @@ type process[C any] struct {
 	conn    C
 	isOpen  bool
 	history History
+	// isConnected says that opening it has made a connection, on which any operation may have sent something.
+	isConnected bool
 }
 
 func newProcess[C any](workload *Workload[C]) *process[C] {
@@ -105,7 +107,11 @@ func closeConnection(conn any) {
 func (p *process[C]) answer(r request) {
 	answer := message{"type": OK, "process": r.Process, "id": r.ID}
 	running := &call{}
-	err := p.perform(context.WithValue(p.ctx, callKey{}, running), r, answer)
+	running.connected.Store(p.isConnected)
+	err := p.perform(running.watch(context.WithValue(p.ctx, callKey{}, running)), r, answer)
+	if r.Type == "open" {
+		p.isConnected = running.connected.Load()
+	}
 	if r.Type == "invoke" {
 		err = running.end(err)
 		noteOwnError(err, r, answer)

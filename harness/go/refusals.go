@@ -1,7 +1,9 @@
 package squall
 
 import (
+	"context"
 	"errors"
+	"net/http/httptrace"
 	"sync/atomic"
 	"time"
 )
@@ -42,6 +44,14 @@ func (c *call) end(err error) error {
 		c.refusedAt.Store(&now)
 	}
 	return c.settle(err)
+}
+
+// watch returns a context in which a request of net/http counts as a connection, whoever makes it.
+func (c *call) watch(ctx context.Context) context.Context {
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		c.mayConnect()
+		c.connected.Store(true)
+	}})
 }
 
 // mayConnect notes that a connection is wanted.

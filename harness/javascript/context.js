@@ -2,6 +2,7 @@
 "use strict";
 
 const { AsyncLocalStorage } = require("node:async_hooks");
+const { subscribe } = require("node:diagnostics_channel");
 const { Fail } = require("./errors.js");
 
 /**
@@ -61,4 +62,45 @@ function mayConnect(attempt) {
   return refusedAt === undefined || performance.now() - refusedAt > STOPPED_MS;
 }
 
-module.exports = { context, mayConnect, refusal, settle };
+/** The channels that tell when a program may reach the system without this package. */
+const OTHER_WAYS = [
+  "net.client.socket",
+  "http.client.request.created",
+  "undici:request:create",
+  "child_process",
+];
+
+let isConnecting = false;
+
+/**
+ * Begins a connection of the package itself.
+ * @template T
+ * @param {() => T} connect
+ */
+function ownConnection(connect) {
+  isConnecting = true;
+  try {
+    return connect();
+  } finally {
+    isConnecting = false;
+  }
+}
+
+function watchOtherWays() {
+  const note = () => {
+    if (isConnecting) return;
+    const attempt = context.getStore();
+    mayConnect(attempt);
+    if (attempt) attempt.connected = true;
+  };
+  for (const channel of OTHER_WAYS) subscribe(channel, note);
+}
+
+module.exports = {
+  context,
+  mayConnect,
+  ownConnection,
+  refusal,
+  settle,
+  watchOtherWays,
+};

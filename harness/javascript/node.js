@@ -3,7 +3,7 @@
 
 const { once } = require("node:events");
 const net = require("node:net");
-const { context, mayConnect, refusal } = require("./context.js");
+const { context, mayConnect, ownConnection, refusal } = require("./context.js");
 const { Info, describe } = require("./errors.js");
 const { decode, encode } = require("./json.js");
 
@@ -39,12 +39,14 @@ class Node {
       throw refusal(
         `no connection to ${this.name}: the operation has failed already`,
       );
-    const socket = net.connect({
-      host: this.host,
-      port,
-      localAddress: this.bind,
-      noDelay: true,
-    });
+    const socket = ownConnection(() =>
+      net.connect({
+        host: this.host,
+        port,
+        localAddress: this.bind,
+        noDelay: true,
+      }),
+    );
     const timer = setTimeout(
       () => socket.destroy(new Info("timed out")),
       timeout,

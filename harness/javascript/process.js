@@ -37,6 +37,8 @@ class Process {
   #connection;
   #isOpen = false;
   #isAbandoned = false;
+  /** Whether opening it has made a connection, on which any operation may have sent something. */
+  #isConnected = false;
   /** @type {import("squall").PastOp[]} */
   #history = [];
 
@@ -70,7 +72,7 @@ class Process {
   /** @param {Request} request */
   async #answer(request) {
     /** @type {import("./context.js").Context} */
-    const running = { connected: false, pending: 0, meta: {} };
+    const running = { connected: this.#isConnected, pending: 0, meta: {} };
     const isInvoke = request.type === "invoke";
     const name = `${request.on}.${request.f}`;
     let answer;
@@ -81,6 +83,7 @@ class Process {
           : this.#perform(request);
       answer = { type: "ok", ...(await context.run(running, perform)) };
       if (isInvoke) worked.add(name);
+      if (request.type === "open") this.#isConnected = running.connected;
     } catch (error) {
       if (!isDriverError(error, worked.has(name) || this.#isAbandoned))
         throw error;

@@ -2,6 +2,7 @@
 "use strict";
 
 const path = require("node:path");
+const { watchOtherWays } = require("./context.js");
 const { drawOf } = require("./draw.js");
 const { isDriverError, noteOwnSource } = require("./errors.js");
 const { decode } = require("./json.js");
@@ -109,6 +110,7 @@ function eachLine(input, take) {
 /** @param {Definition} defined */
 function serve(defined) {
   takeOutput();
+  watchOtherWays();
   // Under faults, drivers emit errors that belong to no operation. They would end the program.
   for (const event of ["uncaughtException", "unhandledRejection"]) {
     process.on(event, (error) => {

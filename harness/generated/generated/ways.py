@@ -139,6 +139,8 @@ def add_client(dice: Dice, project: Project, is_own: bool) -> None:
     has_peers = dice["form"] != "plain" and dice["apps"] in ("2", "3")
     if is_own and package != "none" and not settings["model"] and has_peers:
         settings["notifies"] = dice.one_in("notifies", 4) and "yes"
+        if settings["notifies"] and package == "python":
+            settings["in-turn"] = dice.one_in("in-turn", 2) and "yes"
     client = project.top["client"] = {}
     if package == "none":
         client["command"] = outside("client", **settings)

@@ -30,6 +30,9 @@ final class ClientProcess<C> {
   private final List<Op> history = new ArrayList<>();
   private C connection;
 
+  /** Whether it has a connection on which any operation may have sent something. */
+  private boolean isConnected;
+
   ClientProcess(Workload<C> workload) {
     this.workload = workload;
   }
@@ -56,6 +59,7 @@ final class ClientProcess<C> {
   private void serve(Value request) {
     try {
       Call call = Call.begin(WORKED.contains(functionOf(request)));
+      call.connected = isConnected;
       var answer = new HashMap<>(answer(request, call));
       if (!call.violated.isEmpty() && request.get("type").matches("invoke")) {
         call.meta.put("violated", call.violated);
@@ -104,6 +108,7 @@ final class ClientProcess<C> {
             .with("port", request.get("port", null))
             .with("bind", request.get("bind", null));
     connection = workload.connector.connect(node);
+    isConnected = Call.current().connected || connection instanceof java.sql.Wrapper;
     return OK;
   }
 

@@ -124,9 +124,7 @@ def is_own(file: str) -> bool:
     """Whether this is a source file that nobody has installed."""
     file = os.path.abspath(file)
     installed = tuple(os.path.dirname(it) + os.sep for it in (os.__file__, __file__))
-    return not (_is_package(file) or file.startswith(installed)) and os.path.isfile(
-        file
-    )
+    return not (is_package(file) or file.startswith(installed)) and os.path.isfile(file)
 
 
 def _grouped(error: BaseException) -> list[BaseException]:
@@ -190,7 +188,7 @@ def _is_bug(error: BaseException) -> bool:
     )
 
 
-def _is_package(file: str) -> bool:
+def is_package(file: str) -> bool:
     return not {"site-packages", "dist-packages"}.isdisjoint(file.split(os.sep))
 
 
@@ -222,7 +220,7 @@ def _is_from_library(trace: TracebackType | None) -> bool:
     file = os.path.abspath(trace.tb_frame.f_code.co_filename)
     own = (os.path.abspath(sys.path[0]), os.path.dirname(os.path.abspath(__file__)))
     is_below = file.startswith(tuple(folder + os.sep for folder in own))
-    return _is_package(file.replace(own[1], "")) or not is_below
+    return is_package(file.replace(own[1], "")) or not is_below
 
 
 def cut(text: str, length: int) -> str:

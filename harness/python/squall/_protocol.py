@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
 
-from ._attempt import begin_request, is_certain
+from ._attempt import begin_request, is_certain, note_opened, watch_other_ways
 from ._errors import (
     Fail,
     cut,
@@ -219,6 +219,7 @@ class _Process:
             }
             node = Node({**next(known, {}), **own}, request.get("bind", ""))
             self.connection = registry.connect(node)
+            note_opened(self.connection)
         elif kind == "setup":
             if isinstance(registry.setup(self.connection), (Awaitable, Generator)):
                 raise TypeError(
@@ -358,6 +359,7 @@ def main() -> None:
     sys.stdout.flush()
     sys.stdout = sys.stderr
     _strays.watch()
+    watch_other_ways()
     processes: dict[int, _Process] = {}
     decode = json.JSONDecoder().decode
     for line in sys.stdin.buffer:

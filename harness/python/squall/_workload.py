@@ -51,6 +51,7 @@ class Node:
         """Connects. It raises `Fail` if the first connection of an operation fails."""
         source = (self.bind, 0) if self.bind else None
         note_connecting()
+        attempt.is_connecting = True
         try:
             to = (self.host, port or self.port)
             made = socket.create_connection(to, timeout, source)
@@ -59,6 +60,8 @@ class Node:
             if attempt.connected:
                 raise Info(text) from error
             raise refusal(text) from error
+        finally:
+            attempt.is_connecting = False
         attempt.connected = True
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return made

@@ -33,7 +33,7 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 193] = [
+const NIGHTLY: [(&str, &str, &str); 194] = [
     ("coloured_states", "1-2", "twist=two-leaders state=console colours=yes"),
     ("thread_of_a_case_in_rust", "2", "twist=case-checks-in-a-thread-of-rust report=cargo trial=run"),
     (
@@ -54,7 +54,16 @@ const NIGHTLY: [(&str, &str, &str); 193] = [
     ),
     ("own_error_in_go", "1-2", "twist=own-exception package=go"),
     ("replay_without_a_digest", "1", "twist=diverged-digest-is-renamed trial=replay"),
-    ("refusal_beside_a_booking", "1-3", "twist=loses way=own package=python notifies=yes apps=3 trial=run"),
+    (
+        "refusal_beside_a_booking",
+        "1-3",
+        "twist=loses way=own package=python notifies=yes in-turn=no apps=3 trial=run",
+    ),
+    (
+        "refusal_after_a_booking",
+        "1-3",
+        "twist=loses way=own package=python notifies=yes in-turn=yes apps=3 trial=run",
+    ),
     ("assertion_after_a_disk_error", "1-2", "twist=engine-asserts-on-error trial=run"),
     ("trouble_in_another_case", "1-2", "twist=trouble-in-another-case"),
     ("trouble_in_an_unlisted_log", "1-2", "twist=trouble-in-an-unlisted-log"),

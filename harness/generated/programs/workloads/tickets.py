@@ -51,7 +51,10 @@ def book(shop: Shop, op: squall.Op) -> None:
     if SETTINGS.get("refusals") == "yes" and os.urandom(1)[0] % 4 == 0:
         raise squall.Fail(f"seat {op.value} is taken")
     shop.ask("set", "add", value=op.value)
-    if SETTINGS.get("notifies") == "yes":
+    if SETTINGS.get("in-turn") == "yes":
+        for peer in squall.nodes(shop.role):
+            peer.socket().close()
+    elif SETTINGS.get("notifies") == "yes":
         # The ticket is booked, even if one of these connections is refused.
         with ThreadPoolExecutor(2) as pool:
             list(pool.map(lambda it: it.socket().close(), squall.nodes(shop.role)))

@@ -37,6 +37,7 @@ pub fn all(language: Language, folder: &Path) {
     suite.values();
     suite.outcomes();
     suite.network();
+    suite.other_ways(language);
     suite.built_in_operations();
     suite.properties();
     suite.draws();
@@ -147,6 +148,19 @@ impl Suite {
         for path in ["/503", "/hang-up"] {
             assert_eq!(self.act("http", path)["type"], "info");
         }
+    }
+
+    /// An operation may have sent something before its refusal: on its process's connection, or through a library.
+    fn other_ways(&mut self, language: Language) {
+        self.open_on("connecting");
+        assert_eq!(self.act("connect", vec!["deaf"])["type"], "info");
+        self.open_on("server");
+        // Java has no hook for the connections of libraries.
+        if language.name != "java" {
+            let answer = self.act("fetch, then connect", ());
+            assert!(answer["type"] == "info" && answer["error"].to_string().contains("to deaf"), "{answer}");
+        }
+        assert_eq!(self.act("connect", vec!["deaf"])["type"], "fail", "other operations stay certain");
     }
 
     /// One branch of an operation connects, and another is refused. Threads and late branches belong to no known operation, so

@@ -1,6 +1,7 @@
 //! The campaigns in `examples/campaigns` find what they say that they find, and nothing else.
 
 use std::path::Path;
+use std::process::Command;
 
 use serde_json::Value as Json;
 use squall_history::{History, Note};
@@ -13,14 +14,15 @@ fn example(store: &Path, name: &str) -> Done {
     example_with(store, name, &[])
 }
 
-fn example_with(store: &Path, name: &str, flags: &[&str]) -> Done {
+fn command(store: &Path, name: &str) -> Command {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/campaigns").join(name);
-    let run = || {
-        finish(
-            squall().arg("run").arg(&file).arg("--store").arg(store).args(["--format", "json"]).args(flags),
-        )
-    };
-    let done = untouched(run);
+    let mut command = squall();
+    command.arg("run").arg(file).arg("--store").arg(store).args(["--format", "json"]);
+    command
+}
+
+fn example_with(store: &Path, name: &str, flags: &[&str]) -> Done {
+    let done = untouched(|| finish(command(store, name).args(flags)));
     assert_eq!(done.code, Some(0), "{name}: {}\n{}", done.json, done.stderr);
     done
 }
@@ -79,6 +81,16 @@ pub fn etcd_lease_revoked() {
 
 pub fn etcd_watch_after_snapshot() {
     found("etcd-watch-after-snapshot.yaml", "before-its-start");
+}
+
+pub fn etcd_stale_database() {
+    let binary = std::env::var(crate::systems::CURRENT_ETCD[1]).expect("the test needs it");
+    let folder = Path::new(&binary).parent().expect("a folder").display();
+    let path = format!("{folder}:{}", std::env::var("PATH").expect("a PATH"));
+    let store = tempfile::tempdir().expect("a folder");
+    let done = finish(command(store.path(), "etcd-stale-database.yaml").env("PATH", path));
+    assert_eq!(done.code, Some(0), "{}\n{}", done.json, done.stderr);
+    assert_eq!(done.json["runs"][0]["checks"]["linearizable"]["valid"], false, "{}", done.json);
 }
 
 pub fn etcd_lease_true_clock() {

@@ -40,6 +40,8 @@ fn campaigns() -> Vec<Test> {
         clusters("example_etcd_lease", examples::etcd_lease).needs(can(Clock)).needs(etcd),
         clusters("example_etcd_lease_revoked", examples::etcd_lease_revoked).needs(etcd),
         clusters("example_etcd_watch_after_snapshot", examples::etcd_watch_after_snapshot).needs(etcd),
+        clusters("example_etcd_stale_database", examples::etcd_stale_database)
+            .needs(named(systems::CURRENT_ETCD[1])),
         clusters("example_etcd_lease_true_clock", examples::etcd_lease_true_clock).needs(etcd),
         clusters("example_etcd_disk_faults", examples::etcd_disk_faults).needs(can(Disk)).needs(etcd),
         clusters("example_etcd_flipped_bits", examples::etcd_flipped_bits).needs(can(Disk)).needs(etcd),

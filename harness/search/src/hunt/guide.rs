@@ -10,6 +10,7 @@ use squall_engine::seed::{Rng, Seed};
 use super::behaviour::Behaviour;
 use super::coverage::Coverage;
 use super::effects::planned;
+use super::pairs::{Pairs, has_settings};
 use super::recipe::{Recipe, takes_sites};
 use super::record::State;
 use super::space::{Batch, Scenario, Space, Track};
@@ -22,6 +23,10 @@ const SKIPS_MAX: usize = 30;
 const EARLY_RUNS: u64 = 60;
 const EARLY_EVERY: u64 = 3;
 const LOOK_AHEAD: usize = 24;
+/// Each of the first runs is the one of so many candidates that adds the most [`Pairs`]. Later runs follow the weights, which
+/// such a choice overrides.
+const EVEN_RUNS: u64 = 200;
+const CANDIDATES: usize = 6;
 /// A shared start hides the bugs of all other starts. So the first runs have their own unless they are costly, and then
 /// some of the rest.
 const OWN_STARTS: u64 = 16;
@@ -35,7 +40,7 @@ const FOR_NEW_PLACES: [(Scenario, &str); 3] = [
     (Scenario::Tears, "failpoint-torn-write"),
 ];
 const NEW_PLACES_FACTOR: f64 = 2.5;
-const SHARE_OF_TEARS: f64 = 0.5;
+const SHARE_OF_TEARS: f64 = 0.35;
 
 /// A run that is about to start.
 #[derive(Clone, Debug)]
@@ -77,6 +82,7 @@ pub(super) struct Guide<'a> {
     taken: Vec<u64>,
     picks: u64,
     rng: Rng,
+    pairs: Pairs,
     /// The runs that showed the findings of earlier hunts. They go first.
     retries: VecDeque<Recipe>,
 }
@@ -103,6 +109,7 @@ impl<'a> Guide<'a> {
             taken: Vec::new(),
             picks: state.lines,
             rng,
+            pairs: Pairs::default(),
             retries: retries.into(),
         }
     }
@@ -131,6 +138,9 @@ impl<'a> Guide<'a> {
         pick.recipe.add_sites(&mut pick.plan);
         if let Some((batch, track)) = Batch::of(&pick.recipe.choices).zip(pick.track.as_ref()) {
             state.behaviours.entry(track.target).or_default().sweep.count(&batch, false);
+        }
+        if self.picks <= EVEN_RUNS {
+            self.pairs.add(&pick.recipe.choices);
         }
         state.effects.begin(&pick.plan);
         if let Some(track) = &pick.track {
@@ -183,26 +193,49 @@ impl<'a> Guide<'a> {
     }
 
     fn in_turn(&mut self, track: Option<&Track>, state: &mut State) -> Option<Pick> {
-        let mut last = None;
+        // Consecutive seeds take the workloads and faults that the user named in turns, so none may be preferred then.
+        let is_even = track.is_some() && self.space.cycle() == 1 && self.picks <= EVEN_RUNS;
+        let (mut drawn, mut candidates, mut first_kind) = (Vec::new(), 0, None);
         for (tries, seed) in self.seeds(track, state, SKIPS_MAX + 1).into_iter().enumerate() {
             let Some(pick) = self.fresh(seed, track, state) else {
-                if last.is_none() && tries >= self.space.cycle() {
+                if drawn.is_empty() && tries >= self.space.cycle() {
                     break;
                 }
                 continue;
             };
-            let chance = state.steering.skip_chance(&settings(&pick.plan, &pick.recipe.choices));
-            // The sweep aims the same fault elsewhere each time.
-            let is_inert = Batch::of(&pick.recipe.choices).is_none()
-                && state.effects.has_inert(&pick.plan, &self.space.asked);
-            if let Some(Pick { recipe: skipped, .. }) = last.replace(pick) {
-                state.seeds.insert(skipped.seed);
-            }
-            if !self.guided || !(is_inert || self.rng.chance(chance)) {
+            let kind = self.kind(&pick).filter(|_| is_even);
+            let is_candidate = !self.skips(&pick, state) && *first_kind.get_or_insert(kind) == kind;
+            let has_rivals = is_even && (candidates > 0 || has_settings(&pick.recipe.choices));
+            let novelty = is_candidate.then(|| self.pairs.novelty(&pick.recipe.choices));
+            candidates += usize::from(novelty.is_some());
+            drawn.push((novelty, pick));
+            if candidates == CANDIDATES || candidates > 0 && !has_rivals {
                 break;
             }
         }
-        last
+        // The first of the best, or the last of all if each was skipped.
+        let best = drawn.iter().filter_map(|(novelty, _)| *novelty).reduce(f64::max);
+        let place = best.and_then(|_| drawn.iter().position(|(novelty, _)| *novelty == best));
+        let (_, pick) = drawn.remove(place.or(drawn.len().checked_sub(1))?);
+        drawn.iter().for_each(|(_, other)| state.seeds.insert(other.recipe.seed));
+        Some(pick)
+    }
+
+    /// Whether the run's first workload is the user's own, and whether it checks leases. Only runs of one kind compete, because
+    /// these have few options and would lose their share.
+    fn kind(&self, pick: &Pick) -> Option<(bool, bool)> {
+        let name = pick.recipe.choices.get("workload")?;
+        let first = self.registry.make_workload(name, &serde_json::Value::Null).ok()?.variations();
+        Some((first.is_defined_by_target, first.checks_timeouts))
+    }
+
+    /// Whether to pass over a run, because runs like it have wasted their time.
+    fn skips(&mut self, pick: &Pick, state: &State) -> bool {
+        let chance = state.steering.skip_chance(&settings(&pick.plan, &pick.recipe.choices));
+        // The sweep aims the same fault elsewhere each time.
+        let is_inert = Batch::of(&pick.recipe.choices).is_none()
+            && state.effects.has_inert(&pick.plan, &self.space.asked);
+        self.guided && (is_inert || self.rng.chance(chance))
     }
 
     fn with_untried_faults(&mut self, track: Option<&Track>, state: &State) -> Option<Pick> {
@@ -274,7 +307,7 @@ fn skip_batch(track: &Track, state: &mut State) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::collections::BTreeSet;
 
     use squall_campaign::campaign::Campaign;
@@ -282,17 +315,36 @@ mod tests {
     use super::*;
     use crate::Fixed;
 
-    /// The seeds of the first 24 runs of a blind hunt of Raft KV, and the number of their kinds of fault.
-    async fn picks(guided: bool, first: u64) -> (Vec<u64>, usize) {
+    /// The first runs of a blind hunt of Raft KV.
+    pub(in crate::hunt) async fn blind(guided: bool, first: u64, count: usize) -> Vec<Pick> {
         let registry = Registry::default();
         let campaign = Campaign { provider: "simulated".parse().unwrap(), ..Campaign::to_hunt() };
         let space = Space::prepare(&registry, campaign, &Fixed::default()).await.unwrap();
         let mut state = State::default();
         let mut guide = Guide::new(&registry, &space, &state, (guided, true), first, Vec::new());
-        let picks: Vec<Pick> = (0..24).map(|_| guide.next(&mut state, &Coverage::default())).collect();
+        (0..count).map(|_| guide.next(&mut state, &Coverage::default())).collect()
+    }
+
+    /// The seeds of the first 24 runs, and the number of their kinds of fault.
+    async fn picks(guided: bool, first: u64) -> (Vec<u64>, usize) {
+        let picks = blind(guided, first, 24).await;
         let kinds: BTreeSet<_> =
             picks.iter().flat_map(|pick| planned(&pick.plan)).map(|fault| &fault.name).collect();
         (picks.iter().map(|pick| pick.plan.seed).collect(), kinds.len())
+    }
+
+    #[tokio::test]
+    async fn leases_meet_takeovers_and_members_each_kind_of_change() {
+        let picks = blind(true, 1, 100).await;
+        let of = |scenario| picks.iter().filter(move |it| it.track.as_ref().unwrap().scenario == scenario);
+        let has_leases = |pick: &&Pick| ["lock", "lease"].contains(&&*pick.recipe.choices["workload"]);
+        let leases = of(Scenario::Takeovers).filter(has_leases).count();
+        let changes = |pick: &Pick| planned(&pick.plan).filter(|fault| fault.name == "membership").count();
+        let changes = Vec::from_iter(of(Scenario::Membership).map(changes));
+        assert!(
+            leases >= 4 && changes.len() >= 6 && changes.iter().all(|it| *it == 4),
+            "{leases} {changes:?}"
+        );
     }
 
     #[tokio::test]

@@ -32,6 +32,7 @@ pub(crate) mod mishaps;
 mod observed;
 mod opinion;
 mod options;
+mod pairs;
 mod parts;
 mod pool;
 mod recipe;

@@ -14,7 +14,7 @@ use crate::run::logs::mix;
 pub type Choices = BTreeMap<String, String>;
 
 /// The value of a choice that leaves an option unset.
-const DEFAULT: &str = "default";
+pub const DEFAULT: &str = "default";
 
 /// The choice of whether a run has one of the special scenarios. Every run makes it.
 pub(super) const SPECIAL: &str = "special";

@@ -25,6 +25,8 @@ const OPERATIONS_OF_PART: u64 = 100;
 const BRIEF_DIVISOR: u64 = 4;
 /// The fewest operations of a run whose system cannot afford or sustain more.
 const OPERATIONS_MIN: u64 = 50;
+/// The time in which each of the four kinds of change of members gets its turn.
+const SECONDS_OF_CHANGES: u64 = 32;
 /// The most clients of a run. The simulation has addresses for a few more.
 const WORKERS_MAX: u32 = 120;
 
@@ -80,8 +82,7 @@ impl Sizes {
             (Scenario::Elections, _) => {
                 Sizes { seconds: &[(24, 1)], operations: &[(3000, 1)], clients: &[(20, 1), (40, 1)] }
             }
-            // Each of the four kinds of change gets its turn.
-            (Scenario::Membership, _) => Sizes { seconds: &[(32, 1)], ..long },
+            (Scenario::Membership, _) => Sizes { seconds: &[(SECONDS_OF_CHANGES, 1)], ..long },
             (Scenario::Errors, _) if is_replicated => Sizes {
                 seconds: &[(12, 2), (24, 1)],
                 operations: &[(1200, 1), (3000, 2)],
@@ -184,6 +185,8 @@ pub(super) fn draw(
 /// The length below which a scenario would not get through one of its rounds.
 fn fewest_seconds(scenario: Scenario, timeouts: bool) -> u64 {
     match scenario {
+        // Waiting costs little, and a shorter run would try only one kind of change.
+        Scenario::Membership => SECONDS_OF_CHANGES,
         _ if timeouts => 12,
         Scenario::Takeovers | Scenario::Rotation | Scenario::Elections => 8,
         Scenario::Random => 5,

@@ -37,7 +37,7 @@ use squall_engine::protocol::Target;
 
 use super::effects::planned;
 use crate::run::logs::mix;
-pub use dice::Choices;
+pub use dice::{Choices, DEFAULT};
 pub use fixed::Fixed;
 pub use request::{Hints, Track, is_requested};
 pub use requests::Batch;

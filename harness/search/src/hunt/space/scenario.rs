@@ -69,7 +69,7 @@ pub(super) const SHARES: [(Scenario, u32); 16] = [
     (Scenario::Random, 16),
     (Scenario::Crashes, 12),
     (Scenario::Requests, 20),
-    (Scenario::Rotation, 14),
+    (Scenario::Rotation, 20),
     (Scenario::Saturated, 8),
     (Scenario::Timeouts, 6),
     (Scenario::Errors, 6),
@@ -79,10 +79,13 @@ pub(super) const SHARES: [(Scenario, u32); 16] = [
     (Scenario::Inputs, 3),
     (Scenario::Races, 3),
     (Scenario::Dense, 3),
-    (Scenario::Membership, 4),
+    (Scenario::Membership, 10),
     (Scenario::Filled, 2),
     (Scenario::Blackout, 1),
 ];
+
+/// The share of `takeovers` for a target that has leases or locks, whose bugs hardly another scenario shows.
+pub(super) const TAKEOVERS_WITH_LEASES: u32 = 12;
 
 /// Scenarios with their weights for plain seeds, which are 0 for those that a run cannot have.
 type Weights = Vec<(Scenario, u32)>;
@@ -164,7 +167,7 @@ impl Scenario {
     /// How badly a workload suits it, from 0 to 1. Leases and sessions need long outages, and gain little from anything else.
     fn misfit(self, load: Load) -> f64 {
         match (self, load.checks_timeouts) {
-            (Scenario::Takeovers, false) => 0.9,
+            (Scenario::Takeovers, false) => 1.0,
             (Scenario::Crashes | Scenario::Rotation, true) => 0.6,
             (Scenario::Blackout, true) => 1.0,
             _ => 0.0,

@@ -20,7 +20,7 @@ use super::dice::{Choices, Dice, SPECIAL};
 use super::faults::Faults;
 use super::fixed::{Fixed, Open};
 use super::request::{SIZE, SWEEP, Track};
-use super::scenario::{Load, SHARES, Scenario};
+use super::scenario::{Load, SHARES, Scenario, TAKEOVERS_WITH_LEASES};
 use super::scope::{QUORUM, Scope, WHOLE};
 use super::workloads::{Candidate, Workloads};
 use super::{Draw, errors, load, quorums, storage, timeouts};
@@ -29,6 +29,8 @@ use super::{Draw, errors, load, quorums, storage, timeouts};
 const ATTEMPTS: u64 = 16;
 /// The share of a scenario's time that its brief runs get.
 const SHARE_OF_BRIEF: f64 = 0.55;
+/// The share of random faults in all roles at once: about the sum of the [`SHARES`] that one role can have.
+const SHARE_OF_WHOLE: u32 = 47;
 const WARM_UP: Duration = Duration::from_millis(500);
 
 /// What the user asked for, beside the plans.
@@ -242,15 +244,15 @@ impl Support {
         let Ok(target) = registry.make_target(&self.target.name, &self.target.options) else {
             return Vec::new();
         };
-        // Each role can have only about half of the scenarios.
-        let of_whole =
-            SHARES.iter().filter(|it| it.0 != Scenario::Requests).map(|(_, share)| share).sum::<u32>() / 2;
+        let has_leases = self.workloads.iter().any(|(it, _)| it.variations.checks_timeouts);
         let has_sweep = roles(&*target).len() > 1
             && self.has_fault("request-error")
             && !target.supports(squall_engine::described::HEALTH)
             || Group::all(&*target).iter().any(|group| !group.own_faults().is_empty());
         let mut tracks = Vec::new();
         for (scenario, share) in SHARES {
+            let share =
+                if has_leases && scenario == Scenario::Takeovers { TAKEOVERS_WITH_LEASES } else { share };
             for scope in Scope::all(&*target).into_iter().filter(|it| match scenario {
                 Scenario::Requests => has_sweep && it.role.is_none(),
                 _ => it.has_scenarios() || scenario == Scenario::Random,
@@ -260,7 +262,7 @@ impl Support {
                         * if scope.has_scenarios() || scenario == Scenario::Requests {
                             share
                         } else {
-                            of_whole
+                            SHARE_OF_WHOLE
                         },
                 );
                 for (is_brief, part) in [(true, SHARE_OF_BRIEF), (false, 1.0 - SHARE_OF_BRIEF)] {

@@ -76,9 +76,11 @@ impl Shares {
         self.accounts.entry(key(track, track.is_brief)).or_default().running += 1;
     }
 
-    /// Counts a run, whose `cost` is held against its track `penalty` times.
+    /// Counts a run, whose `cost` is held against its track `penalty` times. Its first run has no penalty: that may have met a
+    /// shallow bug by chance, and a slow system would not come back to the track.
     pub fn charge(&mut self, track: &Track, cost: f64, penalty: f64) {
         let account = self.accounts.entry(key(track, track.is_brief)).or_default();
+        let penalty = if account.runs == 0 { 1.0 } else { penalty };
         (account.runs, account.running) = (account.runs + 1, account.running.saturating_sub(1));
         (account.cost, account.charged) = (account.cost + cost, account.charged + cost * penalty);
     }
@@ -112,9 +114,15 @@ mod tests {
     #[test]
     fn each_scenario_runs_once_and_then_they_share_time_not_runs() {
         let kinds = [(Random, 1.0, 1.0), (Crashes, 20.0, 1.0), (Tears, 1.0, 10.0)];
-        let runs = hunt(&mut Shares::default(), &kinds, 230);
+        let runs = hunt(&mut Shares::default(), &kinds, 231);
         assert_eq!(runs[..3], [Random, Crashes, Tears]);
-        assert_eq!(kinds.map(|kind| runs.iter().filter(|it| **it == kind.0).count()), [200, 10, 20]);
+        assert_eq!(kinds.map(|kind| runs.iter().filter(|it| **it == kind.0).count()), [200, 10, 21]);
+    }
+
+    #[test]
+    fn a_scenario_is_held_back_only_by_its_second_wasted_run() {
+        let runs = hunt(&mut Shares::default(), &[(Random, 1.0, 1.0), (Tears, 1.0, 13.0)], 10);
+        assert_eq!(runs.iter().filter(|it| **it == Tears).count(), 2);
     }
 
     #[test]

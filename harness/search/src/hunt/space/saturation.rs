@@ -28,6 +28,8 @@ pub(super) fn few_keys(workloads: Workloads<'_>, plan: &mut RunPlan, dice: &mut 
     workloads.adjust(&mut plan.workload, &["register"], &json!({ "keys": (plan.workers / 6).max(keys) }));
     workloads.adjust(&mut plan.workload, &["append", "wr"], &json!({ "keys": keys.max(3) }));
     workloads.adjust(&mut plan.workload, &["set", "counter", "queue"], &json!({ "keys": keys }));
+    // A run goes on until enough watches have ended. Watchers that pause would keep the writers at this rate for seconds.
+    workloads.adjust(&mut plan.workload, &["watch"], &json!({ "stall": "0s" }));
 }
 
 /// Stalls are short, because the other clients soon wait for the stalled thread's locks.

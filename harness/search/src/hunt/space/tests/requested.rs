@@ -75,6 +75,14 @@ async fn a_saturated_run_has_no_maintenance() {
 }
 
 #[tokio::test]
+async fn watchers_do_not_pause_in_a_saturated_run() {
+    let plans =
+        requested("supports: [watch.change, watch.watch]", Scenario::Saturated, Hints::default()).await;
+    assert_eq!(plans.len(), 12);
+    assert!(plans.iter().all(|plan| plan.workload.options["stall"] == "0s"), "{plans:?}");
+}
+
+#[tokio::test]
 async fn larger_clusters_get_fewer_runs_and_fewer_operations_for_the_same_time() {
     let keys = format!("{STORE}vary: {{nodes: [1, 9]}}");
     let hints = Hints { affordable: Some(100_000), ..Hints::default() };

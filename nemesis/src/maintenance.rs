@@ -141,6 +141,10 @@ impl Fault for Maintain {
                     break;
                 }
             }
+            if let Some(left @ 1..) = these.len().checked_sub(done + refused) {
+                refused += left;
+                failure.get_or_insert_with(|| "the fault ended before each node had its turn".to_owned());
+            }
             let mut measured = counts([("done", done), ("not_done", refused)]);
             measured.insert("kind".into(), kind.into());
             let said = match failure {

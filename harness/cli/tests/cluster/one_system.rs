@@ -137,6 +137,7 @@ fn a_slow_task() {
     let done = project.ends_with(0, "run campaign.yaml --provider simulated --seed 1 --format json");
     let task = effective(&done, "maintenance").next().expect("a task that succeeded");
     assert_eq!((task["nodes"].as_array().map(Vec::len), &task["evidence"]["done"]), (Some(2), &1.into()));
+    assert_eq!(task["evidence"]["not_done"], 1);
 }
 
 fn an_endless_snapshot() {

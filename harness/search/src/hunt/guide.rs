@@ -203,10 +203,11 @@ impl<'a> Guide<'a> {
                 }
                 continue;
             };
-            let kind = self.kind(&pick).filter(|_| is_even);
+            let kind = is_even.then(|| self.kind(&pick)).flatten();
             let is_candidate = !self.skips(&pick, state) && *first_kind.get_or_insert(kind) == kind;
             let has_rivals = is_even && (candidates > 0 || has_settings(&pick.recipe.choices));
-            let novelty = is_candidate.then(|| self.pairs.novelty(&pick.recipe.choices));
+            let novelty =
+                is_candidate.then(|| if has_rivals { self.pairs.novelty(&pick.recipe.choices) } else { 0.0 });
             candidates += usize::from(novelty.is_some());
             drawn.push((novelty, pick));
             if candidates == CANDIDATES || candidates > 0 && !has_rivals {

@@ -72,6 +72,9 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	conn, err := dialer.DialContext(ctx, "tcp", n.Addr())
 	if err == nil {
 		connected.Store(true)
+		running.mutex.Lock()
+		defer running.mutex.Unlock()
+		running.conns = append(running.conns, conn)
 		return conn, nil
 	}
 	err = fmt.Errorf("no connection to %s: %w", n.Name, err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"reflect"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -27,6 +29,8 @@ type call struct {
 	isOver   atomic.Bool
 	mutex    sync.Mutex
 	violated []string
+	// conns are the connections that Dial has made for it.
+	conns []net.Conn
 }
 
 type callKey struct{}
@@ -60,7 +64,7 @@ type process[C any] struct {
 	conn    C
 	isOpen  bool
 	history History
-	// isConnected says that opening it has made a connection, on which any operation may have sent something.
+	// isConnected says that it has a connection or a driver, on which any operation may have sent something.
 	isConnected bool
 }
 
@@ -110,8 +114,9 @@ func (p *process[C]) answer(r request) {
 	running.connected.Store(p.isConnected)
 	err := p.perform(running.watch(context.WithValue(p.ctx, callKey{}, running)), r, answer)
 	if r.Type == "open" {
-		p.isConnected = running.connected.Load()
+		p.isConnected = running.connected.Load() || hasDriver(reflect.ValueOf(p.conn), driverDepth)
 	}
+	p.isConnected = p.isConnected || running.keepsConn()
 	if r.Type == "invoke" {
 		err = running.end(err)
 		noteOwnError(err, r, answer)

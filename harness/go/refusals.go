@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http/httptrace"
+	"reflect"
+	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -61,4 +64,56 @@ func (c *call) mayConnect() bool {
 	}
 	at := c.refusedAt.Load()
 	return at == nil || time.Since(*at) > stopped
+}
+
+// keepsConn says whether one of its connections is still open, so that later operations may use it.
+func (c *call) keepsConn() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	conns := c.conns
+	c.conns = nil
+	for _, conn := range conns {
+		if raw, err := conn.(syscall.Conn).SyscallConn(); err == nil && raw.Control(func(uintptr) {}) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// driverDepth is how far a driver may lie within a process's connection.
+const driverDepth = 6
+
+// hasDriver says whether a value holds an object of a library, whose connections this package does not see.
+func hasDriver(value reflect.Value, depth int) bool {
+	if !value.IsValid() || depth < 0 {
+		return false
+	}
+	path := value.Type().PkgPath()
+	if path == reflect.TypeOf(Node{}).PkgPath() {
+		return false
+	}
+	domain, _, _ := strings.Cut(path, "/")
+	var parts []reflect.Value
+	switch value.Kind() {
+	case reflect.Struct:
+		if strings.Contains(domain, ".") || contains([]string{"database/sql", "net", "net/rpc", "crypto/tls"}, path) {
+			return true
+		}
+		for at := 0; at < value.NumField(); at++ {
+			parts = append(parts, value.Field(at))
+		}
+	case reflect.Pointer, reflect.Interface:
+		parts = append(parts, value.Elem())
+	case reflect.Slice, reflect.Array:
+		for at := 0; at < value.Len(); at++ {
+			parts = append(parts, value.Index(at))
+		}
+	}
+	// Maps are left out, because a goroutine may be writing to one.
+	for _, part := range parts {
+		if hasDriver(part, depth-1) {
+			return true
+		}
+	}
+	return false
 }

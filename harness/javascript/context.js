@@ -4,6 +4,7 @@
 const { AsyncLocalStorage } = require("node:async_hooks");
 const { subscribe } = require("node:diagnostics_channel");
 const { Fail } = require("./errors.js");
+const { SPAWNS, announceSpawns } = require("./spawns.js");
 
 /**
  * @typedef {object} Context
@@ -11,6 +12,7 @@ const { Fail } = require("./errors.js");
  * @property {number} pending Its connections and tries that are under way.
  * @property {boolean} [isOver] Whether its answer is decided.
  * @property {number} [refusedAt] When it was recorded as failed for a refusal.
+ * @property {import("node:net").Socket[]} [sockets] The package's connections of a whole request.
  * @property {Context} [outer] The operation of a try.
  * @property {Record<string, import("squall").Value>} meta Recorded with the answer.
  * @property {{ name: string, hasAsserted?: boolean, isOver?: boolean }} [check] The final check that runs.
@@ -35,7 +37,7 @@ function refusal(text) {
 /** The branches of a refused operation cannot connect for so long. Timers that it has begun must not be stopped for good. */
 const STOPPED_MS = 2000;
 
-/** Code that has outlived its request may work for any operation. So once it connects, no refusal is certain. */
+/** Code that has outlived its request may work for any operation, and a library may keep its connection for any. So once one of them connects, no refusal is certain. */
 let othersConnect = false;
 
 /**
@@ -63,12 +65,9 @@ function mayConnect(attempt) {
 }
 
 /** The channels that tell when a program may reach the system without this package. */
-const OTHER_WAYS = [
-  "net.client.socket",
-  "http.client.request.created",
-  "undici:request:create",
-  "child_process",
-];
+const OTHER_WAYS = ["net.client.socket", "child_process", SPAWNS];
+/** Those of requests, whose connections may be the package's, or older than its watch. */
+const REQUESTS = ["http.client.request.created", "undici:request:create"];
 
 let isConnecting = false;
 
@@ -88,12 +87,14 @@ function ownConnection(connect) {
 
 function watchOtherWays() {
   const note = () => {
-    if (isConnecting) return;
     const attempt = context.getStore();
     mayConnect(attempt);
     if (attempt) attempt.connected = true;
   };
-  for (const channel of OTHER_WAYS) subscribe(channel, note);
+  for (const channel of REQUESTS) subscribe(channel, note);
+  for (const channel of OTHER_WAYS)
+    subscribe(channel, () => (othersConnect ||= !isConnecting));
+  announceSpawns();
 }
 
 module.exports = {

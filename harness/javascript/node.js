@@ -62,6 +62,7 @@ class Node {
       if (attempt) attempt.pending--;
     }
     if (attempt) attempt.connected = true;
+    (attempt?.outer ?? attempt)?.sockets?.push(socket);
     return socket;
   }
 

@@ -5,6 +5,9 @@
 const Module = require("node:module");
 const { pathToFileURL } = require("node:url");
 
+// Only now has no module of the client taken the functions that start processes.
+require("./spawns.js").announceSpawns();
+
 const FOUND = {
   url: pathToFileURL(`${__dirname}/index.js`).href,
   shortCircuit: true,

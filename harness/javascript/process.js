@@ -37,7 +37,7 @@ class Process {
   #connection;
   #isOpen = false;
   #isAbandoned = false;
-  /** Whether opening it has made a connection, on which any operation may have sent something. */
+  /** Whether opening it has made a connection, or a request has left one open, on which any operation may have sent something. */
   #isConnected = false;
   /** @type {import("squall").PastOp[]} */
   #history = [];
@@ -71,8 +71,15 @@ class Process {
 
   /** @param {Request} request */
   async #answer(request) {
+    /** @type {import("node:net").Socket[]} */
+    const sockets = [];
     /** @type {import("./context.js").Context} */
-    const running = { connected: this.#isConnected, pending: 0, meta: {} };
+    const running = {
+      connected: this.#isConnected,
+      pending: 0,
+      meta: {},
+      sockets,
+    };
     const isInvoke = request.type === "invoke";
     const name = `${request.on}.${request.f}`;
     let answer;
@@ -99,6 +106,7 @@ class Process {
       };
     }
     running.isOver = true;
+    this.#isConnected ||= sockets.some((it) => it.writable);
     const meta =
       Object.keys(running.meta).length > 0 ? running.meta : undefined;
     send({ ...answer, meta, process: request.process, id: request.id });

@@ -1,5 +1,6 @@
 package squall;
 
+import java.net.Socket;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -18,6 +19,7 @@ final class Call {
 
   final Map<String, Object> meta = Collections.synchronizedMap(new HashMap<>());
   final List<String> violated = new ArrayList<>();
+  final List<Socket> sockets = new ArrayList<>();
 
   /** Whether the function has returned before in this program. */
   final boolean hasWorked;

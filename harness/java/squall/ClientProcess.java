@@ -61,6 +61,7 @@ final class ClientProcess<C> {
       Call call = Call.begin(WORKED.contains(functionOf(request)));
       call.connected = isConnected;
       var answer = new HashMap<>(answer(request, call));
+      isConnected |= call.sockets.stream().anyMatch(socket -> !socket.isClosed());
       if (!call.violated.isEmpty() && request.get("type").matches("invoke")) {
         call.meta.put("violated", call.violated);
       }
@@ -108,7 +109,7 @@ final class ClientProcess<C> {
             .with("port", request.get("port", null))
             .with("bind", request.get("bind", null));
     connection = workload.connector.connect(node);
-    isConnected = Call.current().connected || connection instanceof java.sql.Wrapper;
+    isConnected = Call.current().connected || Drivers.areIn(connection);
     return OK;
   }
 

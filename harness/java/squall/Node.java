@@ -100,6 +100,7 @@ public final class Node {
       throw call.mayHaveSent() ? new Info(text) : Fail.refusal(text);
     }
     call.connected = true;
+    call.sockets.add(socket);
     return socket;
   }
 

@@ -41,7 +41,7 @@ record Origin(StackTraceElement frame, boolean isOwn) {
     return frame == null ? "an unknown line" : frame.getFileName() + ":" + frame.getLineNumber();
   }
 
-  private static boolean isOwnClass(String name) {
+  static boolean isOwnClass(String name) {
     try {
       Class<?> type = Class.forName(name, false, Thread.currentThread().getContextClassLoader());
       String location = location(type);

@@ -8,7 +8,7 @@ import socket
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
-from ._attempt import attempt, note_connecting, refusal
+from ._attempt import attempt, note_connected, note_connecting, refusal
 from ._errors import Info
 from ._history import History, Op
 
@@ -62,7 +62,7 @@ class Node:
             raise refusal(text) from error
         finally:
             attempt.is_connecting = False
-        attempt.connected = True
+        note_connected(made)
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return made
 

@@ -22,7 +22,7 @@ const PYTHON: Package = package!("python/squall":
 const JAVASCRIPT: Package = package!("javascript":
     "assertions.js", "context.js", "draw.js", "errors.js", "history.js", "index.d.ts", "index.js", "json.js",
     "model.js", "node.js", "output.js", "package.json", "preload.js", "process.js", "protocol.js", "resolve.mjs",
-    "runner.js", "workload.js"
+    "runner.js", "spawns.js", "workload.js"
 );
 const GO: Package = package!("go":
     "assertions.go", "draw.go", "errors.go", "go.mod", "history.go", "model.go", "node.go", "output_linux.go",
@@ -30,7 +30,7 @@ const GO: Package = package!("go":
 );
 const JAVA: Package = package!("java/squall":
     "AssertStatements.java", "Assertions.java", "Call.java", "ClientProcess.java", "Command.java", "Conversion.java", "Draw.java",
-    "Errors.java", "Fail.java", "History.java", "Http.java", "Info.java", "JsonReader.java", "JsonWriter.java",
+    "Drivers.java", "Errors.java", "Fail.java", "History.java", "Http.java", "Info.java", "JsonReader.java", "JsonWriter.java",
     "Mistake.java", "Model.java", "Node.java", "Op.java", "Operation.java", "Origin.java", "Outcome.java",
     "Output.java", "Progress.java", "Protocol.java", "Result.java", "Runner.java", "Span.java", "Squall.java",
     "SquallException.java", "Value.java", "VerdictError.java", "Workload.java"

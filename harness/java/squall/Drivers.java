@@ -1,0 +1,57 @@
+package squall;
+
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/** Finds a driver in a process's connection. This package does not see what a driver sends. */
+final class Drivers {
+  private static final int DEPTH = 4;
+
+  /** The classes of the JDK, apart from JDBC's, that can reach the system. */
+  private static final List<String> OF_NETWORK =
+      List.of("jdk.internal.net.http.", "sun.nio.ch.", "java.net.Socket", "sun.security.ssl.");
+
+  private Drivers() {}
+
+  static boolean areIn(Object connection) {
+    return areIn(connection, DEPTH);
+  }
+
+  private static boolean areIn(Object part, int depth) {
+    if (part == null || part.getClass().getPackageName().equals("squall")) {
+      return false;
+    }
+    String name = part.getClass().getName();
+    return part instanceof java.sql.Wrapper
+        || OF_NETWORK.stream().anyMatch(name::startsWith)
+        || !name.startsWith("kotlin.") && !Origin.isOwnClass(name)
+        || depth > 0 && partsOf(part).anyMatch(it -> areIn(it, depth - 1));
+  }
+
+  private static Stream<?> partsOf(Object whole) {
+    if (whole instanceof Collection<?> items) {
+      return items.stream();
+    } else if (whole instanceof Map<?, ?> map) {
+      return map.values().stream();
+    }
+    var parts = new ArrayList<Object>();
+    for (Class<?> type = whole.getClass(); type != null; type = type.getSuperclass()) {
+      for (Field field : type.getDeclaredFields()) {
+        // The JDK's own classes are closed.
+        if (!Modifier.isStatic(field.getModifiers()) && field.trySetAccessible()) {
+          try {
+            parts.add(field.get(whole));
+          } catch (IllegalAccessException error) {
+            throw new IllegalStateException(error);
+          }
+        }
+      }
+    }
+    return parts.stream();
+  }
+}

@@ -1,5 +1,7 @@
 //! Recognizes the replies of HTTP/1 by the first bytes of a segment, so that a server's outage is seen even if a test does not print it.
 
+use crate::json::Scanner;
+
 /// So many bytes of a segment have its status.
 pub const HEAD: usize = 12;
 
@@ -10,8 +12,10 @@ pub struct Statuses {
     /// Replies with 502, 503 or 504, by which a server says that it cannot reach what is behind it.
     pub outages: u64,
     /// Other replies from 500 on, which may mean the same, or a full disk, and 408 and 429, which ask for another try. 501 and
-    /// 505 are about the request. Also [errors in JSON](crate::json) that no status explains.
+    /// 505 are about the request. Also those `in_json`.
     pub errors: u64,
+    /// Errors in JSON that no status explains. They may as well be answers, such as “not found”.
+    pub in_json: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
     /// Signs that statuses go uncounted: handshakes of TLS, apart from those of a database, and [errors in HTTP/2](crate::http2).
@@ -22,15 +26,8 @@ pub struct Statuses {
     explained: [u16; 2],
     /// The sender's port if it has spoken the protocol of PostgreSQL or MySQL, which agree on TLS in plain text.
     database: u16,
-}
-
-/// What a segment shows beyond its head.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Signs {
-    /// See [`crate::http2::has_error`].
-    pub has_hidden_error: bool,
-    /// See [`crate::json::has_error`].
-    pub has_error_in_json: bool,
+    /// The replies that may be JSON and have not ended, each with its ports. The latest is the first.
+    bodies: [([u16; 2], Scanner); 2],
 }
 
 /// Whether these digits begin with a status of the kinds `outages` or `errors`.
@@ -42,16 +39,27 @@ pub fn asks_to_wait(status: &[u8]) -> bool {
 
 impl Statuses {
     /// Nothing so far.
-    pub const NONE: Statuses = Statuses::of([0; 4]);
+    pub const NONE: Statuses = Statuses::of([0; 5]);
 
     /// The reverse of [`Statuses::numbers`].
-    pub const fn of([outages, errors, others, hidden]: [u64; 4]) -> Statuses {
-        Statuses { outages, errors, others, hidden, ports: [0; 2], explained: [0; 2], database: 0 }
+    pub const fn of([outages, errors, others, hidden, in_json]: [u64; 5]) -> Statuses {
+        let bodies = [([0; 2], Scanner::DONE); 2];
+        Statuses {
+            outages,
+            errors,
+            in_json,
+            others,
+            hidden,
+            ports: [0; 2],
+            explained: [0; 2],
+            database: 0,
+            bodies,
+        }
     }
 
     /// The counts, as the result of a system call.
-    pub fn numbers(&self) -> [u64; 4] {
-        [self.outages, self.errors, self.others, self.hidden]
+    pub fn numbers(&self) -> [u64; 5] {
+        [self.outages, self.errors, self.others, self.hidden, self.in_json]
     }
 
     /// Counts a segment from the first of these ports that begins with `head`.
@@ -74,15 +82,45 @@ impl Statuses {
                 self.outages += u64::from(is_outage);
                 self.errors += u64::from(asks_to_wait(status) && !is_outage);
                 self.others += u64::from(!is_outage);
+                self.scan(ports, if status.starts_with(b"2") { Scanner::REPLY } else { Scanner::DONE });
             }
-            _ => self.others += u64::from(ports != self.ports),
+            _ => {
+                self.others += u64::from(ports != self.ports);
+                // Other protocols send JSON too. Binary data must not displace a reply that is being read.
+                let mut body = Scanner::BODY;
+                if ports != self.explained && !self.wants_data(ports) && (body.read(head) || !body.is_done())
+                {
+                    self.scan(ports, Scanner::BODY);
+                }
+            }
         }
     }
 
-    /// Counts what lies beyond the head of the segment that was added last.
-    pub fn add_signs(&mut self, ports: [u16; 2], signs: Signs) {
-        self.hidden += u64::from(signs.has_hidden_error);
-        self.errors += u64::from(signs.has_error_in_json && ports != self.explained);
+    fn scan(&mut self, ports: [u16; 2], scanner: Scanner) {
+        let [latest, earlier] = &mut self.bodies;
+        if earlier.0 == ports {
+            earlier.1 = Scanner::DONE;
+        }
+        if latest.0 != ports && !latest.1.is_done() {
+            if scanner.is_done() {
+                return;
+            }
+            *earlier = *latest;
+        }
+        *latest = (ports, scanner);
+    }
+
+    /// Whether [`Statuses::add_data`] would read more of this connection.
+    pub fn wants_data(&self, ports: [u16; 2]) -> bool {
+        self.bodies.iter().any(|(of, scanner)| *of == ports && !scanner.is_done())
+    }
+
+    /// Reads the segment that was added last from its first byte on, whole or in pieces.
+    pub fn add_data(&mut self, ports: [u16; 2], bytes: &[u8]) {
+        for (_, scanner) in self.bodies.iter_mut().filter(|(of, _)| *of == ports) {
+            let count = u64::from(scanner.read(bytes));
+            (self.errors, self.in_json) = (self.errors + count, self.in_json + count);
+        }
     }
 }
 
@@ -116,8 +154,10 @@ mod tests {
         for (heads, expected) in [([400, 200], 0), ([200, 200], 1), ([200, 400], 2)] {
             for (port, status) in (1..).zip(heads) {
                 seen.add([80, port], format!("HTTP/1.1 {status}").as_bytes());
+                seen.add_data([80, port], format!("HTTP/1.1 {status} -\r\n\r\n").as_bytes());
             }
-            seen.add_signs([80, 1], Signs { has_error_in_json: true, ..Signs::default() });
+            seen.add([80, 1], br#"{"err":1}"#);
+            seen.add_data([80, 1], br#"{"err":1}"#);
             assert_eq!(seen.errors, expected, "{heads:?}");
         }
     }

@@ -1,110 +1,236 @@
 //! Finds the errors that a server reports in JSON, as GraphQL and JSON-RPC do with status 200.
 
-/// So many bytes of a segment are read.
-pub const WINDOW: usize = 4096;
+/// The longest name or value that matters.
+const WORD: usize = 7;
 
-/// Whether a segment that begins with `head` may have a body of JSON that no status has explained: it is a reply with a status
-/// 2xx, an object, or a chunk.
-pub fn may_have_error(head: &[u8]) -> bool {
-    match head {
-        [b'H', b'T', b'T', b'P', b'/', b'1', b'.', _, b' ', status, ..] => *status == b'2',
-        _ => unchunked(head).starts_with(b"{"),
-    }
+#[repr(u8)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Place {
+    #[default]
+    Done = 0,
+    Headers,
+    /// Before the body's first bracket.
+    Start,
+    /// Outside any string.
+    Between,
+    Text,
+    Escape,
+    /// Before the value of a member that matters.
+    Value,
+    /// After the first character of an error, which may still turn out to be an empty text, or an empty list or object.
+    ErrorText,
+    ErrorItems,
 }
 
-/// Whether the object in a segment says that its request has failed. Only its own members count, because those further down are data.
-pub fn has_error(segment: &[u8]) -> bool {
-    let body = match segment.starts_with(b"HTTP/") {
-        true => segment.windows(4).position(|it| it == b"\r\n\r\n").map(|at| &segment[at + 4..]),
-        false => Some(segment),
-    };
-    let Some([b'{', members @ ..]) = body.map(unchunked) else { return false };
-    let (mut rest, mut depth) = (members, 0_u32);
-    while let [byte, after @ ..] = rest {
-        rest = after;
-        match byte {
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' if depth == 0 => return false,
-            b'}' | b']' => depth -= 1,
-            b'"' => {
-                let Some((name, after)) = split_string(rest) else { return false };
-                rest = after.trim_ascii_start();
-                if let (0, [b':', value @ ..]) = (depth, rest)
-                    && is_error(name, value.trim_ascii_start())
-                {
-                    return true;
+/// What the name of the current member means.
+#[repr(u8)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Member {
+    #[default]
+    Data = 0,
+    Error,
+    Success,
+    Status,
+}
+
+/// Reads one reply in pieces of any size. Only the object's own members count, because those further down are data. So are
+/// the objects of an array, unless it is a batch of JSON-RPC. All zero reads nothing.
+#[repr(C)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Scanner {
+    depth: u32,
+    place: Place,
+    member: Member,
+    /// The start of the last string in lower case, and its length. In the headers, that counts the line ends in a row.
+    word: [u8; WORD],
+    length: u8,
+    /// 1 after a carriage return, and 2 in the line that follows it, which may have the length of a chunk.
+    framing: u8,
+    is_array: bool,
+    is_batch: bool,
+    has_error: bool,
+}
+
+impl Scanner {
+    pub const DONE: Scanner = Scanner::at(Place::Done);
+    /// For a reply of HTTP from its status on.
+    pub const REPLY: Scanner = Scanner::at(Place::Headers);
+    pub const BODY: Scanner = Scanner::at(Place::Start);
+
+    const fn at(place: Place) -> Scanner {
+        Scanner {
+            depth: 0,
+            place,
+            member: Member::Data,
+            word: [0; WORD],
+            length: 0,
+            framing: 0,
+            is_array: false,
+            is_batch: false,
+            has_error: false,
+        }
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.place == Place::Done
+    }
+
+    /// Reads the next bytes, and returns whether they show that the request has failed. It is done then.
+    pub fn read(&mut self, bytes: &[u8]) -> bool {
+        for &byte in bytes {
+            if self.is_done() {
+                break;
+            }
+            if self.place == Place::Headers || !self.is_framing(byte) {
+                self.step(byte);
+            }
+            if self.has_error && (self.is_batch || !self.is_array) {
+                *self = Scanner::DONE;
+                return true;
+            }
+        }
+        false
+    }
+
+    /// A chunk may end anywhere. No string has a line end, so the lines between chunks cannot be mistaken for one's text.
+    fn is_framing(&mut self, byte: u8) -> bool {
+        let (framing, is_framing) = match (self.framing, byte) {
+            (0, b'\r') => (1, true),
+            (1, b'\n') => (2, true),
+            (2, b'\n') => (0, true),
+            (2, _) if byte == b'\r' || byte.is_ascii_hexdigit() => (2, true),
+            _ => (0, false),
+        };
+        self.framing = framing;
+        is_framing
+    }
+
+    fn step(&mut self, byte: u8) {
+        match (self.place, byte) {
+            (Place::Done, _) | (Place::Headers, b'\r') => {}
+            (Place::Headers, b'\n') if self.length == 1 => *self = Scanner::BODY,
+            (Place::Headers, _) => self.length = u8::from(byte == b'\n'),
+            (Place::Text, b'"') => {
+                self.has_error |=
+                    core::mem::take(&mut self.member) == Member::Status && self.word() == b"error";
+                self.place = Place::Between;
+            }
+            (Place::Text | Place::Escape, _) => {
+                if let Some(next) = self.word.get_mut(usize::from(self.length)) {
+                    *next = byte.to_ascii_lowercase();
                 }
+                self.length = self.length.saturating_add(1);
+                self.place =
+                    if self.place == Place::Text && byte == b'\\' { Place::Escape } else { Place::Text };
+            }
+            (Place::ErrorText, _) => {
+                (self.has_error, self.place) = (self.has_error || byte != b'"', Place::Text);
+                self.step(byte);
+            }
+            _ if byte.is_ascii_whitespace() => {}
+            (Place::Start, b'{' | b'[') => {
+                (self.place, self.depth, self.is_array) = (Place::Between, 1, byte == b'[')
+            }
+            // The length of the first chunk, or a byte order mark.
+            (Place::Start, _) if byte.is_ascii_hexdigit() || "\u{feff}".as_bytes().contains(&byte) => {}
+            (Place::Start, _) => self.place = Place::Done,
+            (Place::Between, _) => self.punctuation(byte),
+            (Place::Value, _) => self.value(byte),
+            (Place::ErrorItems, _) => {
+                (self.has_error, self.place) = (self.has_error || !b"]}".contains(&byte), Place::Between);
+                self.punctuation(byte);
+            }
+        }
+    }
+
+    fn word(&self) -> &[u8] {
+        self.word.get(..usize::from(self.length)).unwrap_or_default()
+    }
+
+    fn punctuation(&mut self, byte: u8) {
+        match byte {
+            b'"' => (self.place, self.length) = (Place::Text, 0),
+            b'{' | b'[' => self.depth = self.depth.saturating_add(1),
+            b'}' | b']' if self.depth <= 1 => self.place = Place::Done,
+            b'}' | b']' => self.depth -= 1,
+            b':' if self.depth == 1 + u32::from(self.is_array) => {
+                self.is_batch |= self.word() == b"jsonrpc";
+                self.place = Place::Value;
+                self.member = match self.word() {
+                    b"error" | b"errors" | b"err" => Member::Error,
+                    b"ok" | b"success" => Member::Success,
+                    b"status" => Member::Status,
+                    _ => Member::Data,
+                };
             }
             _ => {}
         }
     }
-    false
-}
 
-/// The data without the length of a chunk before it.
-fn unchunked(data: &[u8]) -> &[u8] {
-    let digits = data.iter().take_while(|it| it.is_ascii_hexdigit()).count();
-    data[digits..].strip_prefix(b"\r\n").filter(|_| digits > 0).unwrap_or(data)
-}
-
-/// The rest of a string that has begun, and what follows it.
-fn split_string(text: &[u8]) -> Option<(&[u8], &[u8])> {
-    let mut at = 0;
-    while *text.get(at)? != b'"' {
-        at += if text[at] == b'\\' { 2 } else { 1 };
-    }
-    Some((&text[..at], &text[at + 1..]))
-}
-
-fn is_error(name: &[u8], value: &[u8]) -> bool {
-    let is_named = |names: &[&str]| names.iter().any(|it| name.eq_ignore_ascii_case(it.as_bytes()));
-    match value {
-        [b'f', ..] => is_named(&["ok", "success"]),
-        [b'"', text @ ..] if is_named(&["status"]) => {
-            split_string(text).is_some_and(|(it, _)| it.eq_ignore_ascii_case(b"error"))
+    /// Reads the first character of a member's value.
+    fn value(&mut self, byte: u8) {
+        self.place = Place::Between;
+        self.punctuation(byte);
+        match (core::mem::take(&mut self.member), byte) {
+            (Member::Status, b'"') => self.member = Member::Status,
+            (Member::Error, b'"') => self.place = Place::ErrorText,
+            (Member::Error, b'[' | b'{') => self.place = Place::ErrorItems,
+            (Member::Error, b'n' | b'f' | b'0') => {}
+            (Member::Error, _) | (Member::Success, b'f') => self.has_error = true,
+            _ => {}
         }
-        [] | [b'n' | b'0', ..] | [b'"', b'"', ..] => false,
-        [b'[' | b'{', inside @ ..] if matches!(inside.trim_ascii_start(), [b']' | b'}', ..]) => false,
-        _ => is_named(&["error", "errors", "err"]),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::http::Statuses;
 
-    fn is_found(segment: &str) -> bool {
-        let segment = segment.as_bytes();
-        may_have_error(&segment[..segment.len().min(crate::http::HEAD)]) && has_error(segment)
+    /// The errors in JSON among these segments, each with its client's port.
+    fn count<'a>(segments: impl IntoIterator<Item = (u16, &'a [u8])>) -> u64 {
+        let mut seen = Statuses::NONE;
+        for (port, segment) in segments {
+            seen.add([80, port], &segment[..segment.len().min(crate::http::HEAD)]);
+            seen.add_data([80, port], segment);
+        }
+        seen.in_json
     }
 
     #[test]
     fn an_error_is_found_in_every_framing_unless_a_status_explains_it() {
+        let late = format!(r#"{{"data":"{}","errors":[1]}}"#, "x".repeat(300));
         for (body, expected) in [
-            (r#"{"errors":[{"message":"no database"}],"data":null}"#, true),
-            (r#"{"data":{"a":["}",{"b":"\""}]}, "errors" : [ {"message""#, true),
-            (r#"{"jsonrpc":"2.0","id":1,"error":{"code":-32000}}"#, true),
-            (r#"{"Error":"timeout"}"#, true),
-            (r#"{"ok":false}"#, true),
-            (r#"{"status":"error"}"#, true),
-            (r#"{"result":1,"error":null,"errors":[ ],"err":""}"#, false),
-            (r#"{"errors":false,"error":0,"ok":true,"status":"paid"}"#, false),
-            (r#"{"job":{"error":"boom"},"kind":"error"}"#, false),
-            (r#"{"text":"\"error\":1"} {"error":1}"#, false),
-            (r#"[{"error":"boom"}]"#, false),
+            (r#"{"errors":[{"message":"no database"}],"data":null}"#, 1),
+            (r#"{"data":{"a":["}",{"b":"\""}]}, "errors" : [ {"message""#, 1),
+            (r#"{"jsonrpc":"2.0","id":1,"error":{"code":-32000}}"#, 1),
+            (r#"[{"id":1,"result":1},{"error":{"code":-32000},"jsonrpc":"2.0"}]"#, 1),
+            ("\u{feff}\n {\r\n  \"Error\": \"timeout\"\r\n}", 1),
+            (r#"{"ok":false}"#, 1),
+            (r#"{"status":"error"}"#, 1),
+            (&late, 1),
+            (r#"{"result":1,"error":null,"errors":[ ],"err":""}"#, 0),
+            (r#"{"errors":false,"error":0,"ok":true,"status":"paid","errors_seen":1}"#, 0),
+            (r#"{"job":{"error":"boom"},"kind":"error"}"#, 0),
+            (r#"{"text":"\"error\":1"} "error":1"#, 0),
+            (r#"[{"error":"boom"}]"#, 0),
         ] {
-            let reply = |status| format!("HTTP/1.1 {status} -\r\nServer: x\r\n\r\n");
-            let chunk = format!("{:x}\r\n{body}\r\n", body.len());
-            for segment in [body, &chunk, &(reply(200) + body), &(reply(201) + &chunk)] {
-                assert_eq!(is_found(segment), expected, "{segment}");
-                // A segment may end anywhere. Only an error that might still turn out to be empty counts too early.
-                let mut starts = (0..segment.len()).map(|end| &segment[..end]);
-                assert!(
-                    expected || starts.all(|it| !is_found(it) || it.ends_with(['[', ' ', '"'])),
-                    "{segment}"
-                );
+            let (body, head) =
+                (body.as_bytes(), |status| format!("HTTP/1.1 {status} -\r\nServer: x\r\n\r\n"));
+            assert_eq!(count([(1, body)]), expected, "{}", body.escape_ascii());
+            let chunk = |part: &[u8]| [format!("{:x}\r\n", part.len()).as_bytes(), part, b"\r\n"].concat();
+            for (first, second) in (1..body.len()).map(|at| body.split_at(at)) {
+                for (first, second) in [(first.to_vec(), second.to_vec()), (chunk(first), chunk(second))] {
+                    for (status, expected) in [(200, expected), (400, 0)] {
+                        let head = head(status);
+                        // Another connection has a reply meanwhile.
+                        let other = (2, &b"HTTP/1.1 200 OK\r\n\r\n{\"a\":"[..]);
+                        let found = count([(1, head.as_bytes()), (1, &first), other, (1, &second)]);
+                        assert_eq!(found, expected, "{} | {}", first.escape_ascii(), second.escape_ascii());
+                        let whole = [head.as_bytes(), &first, &second].concat();
+                        assert_eq!(count([(1, &whole[..])]), expected, "{}", whole.escape_ascii());
+                    }
+                }
             }
-            assert!(!is_found(&(reply(400) + body)), "{body}");
         }
     }
 }

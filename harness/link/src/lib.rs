@@ -14,7 +14,7 @@ pub mod http;
 #[doc(hidden)]
 pub mod http2;
 #[doc(hidden)]
-pub mod json;
+mod json;
 mod link;
 mod policy;
 #[doc(hidden)]

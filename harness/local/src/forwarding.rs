@@ -14,7 +14,6 @@ use std::sync::atomic::Ordering;
 
 use squall_cluster::Endpoint;
 use squall_cluster::network::{NAME_SERVER, Naming};
-use squall_link::json;
 
 use crate::diversion::Ends;
 use crate::links::Table;
@@ -25,6 +24,7 @@ use crate::protocol::Wire;
 use crate::queue::Queue;
 use crate::sys;
 use crate::wire::{self, ETHERNET_HEADER, VNET_HEADER};
+use squall_link::{http, http2};
 
 /// Bytes before the IP packet in every frame, on every kind of wire: room for both headers.
 pub(crate) const HEADROOM: usize = VNET_HEADER + ETHERNET_HEADER;
@@ -338,24 +338,19 @@ impl Forwarder {
         let bytes = view.map_or(0, |view| view.said()) as u64;
         let is_reset =
             view.and_then(|view| view.control()).is_some_and(|(flags, _)| flags & packet::RST != 0);
-        let mut head = [0; squall_link::http::HEAD];
-        let mut signs = squall_link::http::Signs::default();
-        let ports = view.and_then(|view| {
-            let (ports, payload) = (view.ports()?, view.tcp_payload().filter(|it| !it.is_empty())?);
-            head.iter_mut().zip(payload).for_each(|(to, byte)| *to = *byte);
-            signs.has_hidden_error = squall_link::http2::has_error(payload.len(), |at| payload[at]);
-            signs.has_error_in_json =
-                json::may_have_error(&head) && json::has_error(&payload[..payload.len().min(json::WINDOW)]);
-            Some(ports)
-        });
+        let ports = view.and_then(|view| view.ports());
         let written = self.write(port, frame, None);
         let crate::links::Link { counters, received, .. } = &mut self.table.lock()[link];
         if written {
             received.bytes += bytes;
             received.resets += u64::from(is_reset);
-            if let Some(ports) = ports.map(Into::into) {
+            let payload = View::of(&frame[HEADROOM..]).and_then(|view| view.tcp_payload());
+            if let Some((ports, payload)) = ports.map(Into::into).zip(payload.filter(|it| !it.is_empty())) {
+                let mut head = [0; http::HEAD];
+                head.iter_mut().zip(payload).for_each(|(to, byte)| *to = *byte);
                 received.statuses.add(ports, &head);
-                received.statuses.add_signs(ports, signs);
+                received.statuses.add_data(ports, payload);
+                received.statuses.hidden += u64::from(http2::has_error(payload.len(), |at| payload[at]));
             }
             counters.delivered += count;
             counters.delivered_bytes += (frame.len() - HEADROOM) as u64;

@@ -143,9 +143,9 @@ pub(crate) fn accepted(from: usize, to: usize) -> io::Result<u64> {
 }
 
 /// How many connections of a directed link's sender were refused or reset, and the counts of the statuses that it has got.
-pub(crate) fn broken(from: usize, to: usize) -> io::Result<(u64, [u64; 4])> {
-    let mut statuses = [0; 4];
-    // SAFETY: the call writes four numbers.
+pub(crate) fn broken(from: usize, to: usize) -> io::Result<(u64, [u64; 5])> {
+    let mut statuses = [0; 5];
+    // SAFETY: the call writes five numbers.
     let count = unsafe { call(own::BROKEN, [from as u64, to as u64, statuses.as_mut_ptr() as u64, 0]) }?;
     Ok((count, statuses))
 }

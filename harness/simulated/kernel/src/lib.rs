@@ -166,7 +166,7 @@ pub mod own {
     pub const KEEP_REPLIES: u64 = 0x5351_000a;
     /// Returns how many connections were established over a link: from, to.
     pub const ACCEPTED: u64 = 0x5351_000b;
-    /// How many connections of a directed link's sender were refused or reset: from, to, and room for the four counts of HTTP
+    /// How many connections of a directed link's sender were refused or reset: from, to, and room for the five counts of HTTP
     /// statuses that it has got.
     #[doc(hidden)]
     pub const BROKEN: u64 = 0x5351_0060;

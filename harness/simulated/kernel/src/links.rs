@@ -1,6 +1,6 @@
 //! The simulation's directed links: applies the link model and counts its decisions.
 
-use squall_link::http::{Signs, Statuses};
+use squall_link::http::Statuses;
 use squall_link::{Draws, Fate, Packet, Policy, Purpose};
 
 use crate::Random;
@@ -203,10 +203,8 @@ impl Links {
         }
     }
 
-    /// Counts the data of a connection that begins with `head`.
-    pub(crate) fn count_status(&mut self, Route { from, to, ports }: Route, head: &[u8], signs: Signs) {
-        self.states[from][to].statuses.add(ports, head);
-        self.states[from][to].statuses.add_signs(ports, signs);
+    pub(crate) fn statuses_mut(&mut self, Route { from, to, .. }: Route) -> &mut Statuses {
+        &mut self.states[from][to].statuses
     }
 
     pub(crate) fn statuses(&self, from: usize, to: usize) -> Statuses {

@@ -3,7 +3,7 @@
 //! The receiver keeps nothing that comes out of order, so after a loss everything from there on is sent again. While
 //! neither direction has a fault, a write leaves at once as one segment.
 
-use squall_link::{http, http2, json, tls};
+use squall_link::{http, http2, tls};
 
 use crate::end::{Cargo, Segment};
 use crate::file::Kind;
@@ -114,21 +114,17 @@ impl Kernel {
             let head: [u8; http::HEAD] = self.first_bytes(to, len as u64);
             let end = &mut self.files[to].end;
             let first = end.sent - len as u64;
-            let has_hidden_error =
-                http2::has_error(len, |at| self.buffers.piece(end, first + at as u64, 1)[0]);
-            let has_error_in_json = json::may_have_error(&head) && self.has_error_in_json(to, len);
-            self.links.count_status(route, &head, http::Signs { has_hidden_error, has_error_in_json });
+            let (statuses, mut at) = (self.links.statuses_mut(route), first);
+            statuses.add(route.ports, &head);
+            statuses.hidden +=
+                u64::from(http2::has_error(len, |at| self.buffers.piece(end, first + at as u64, 1)[0]));
+            while at < end.sent && statuses.wants_data(route.ports) {
+                let piece = self.buffers.piece(end, at, (end.sent - at) as usize);
+                statuses.add_data(route.ports, piece);
+                at += piece.len() as u64;
+            }
         }
         self.push(file);
-    }
-
-    /// Reads the last `len` bytes that were written to this end. Other data must not pay for the buffer, so it is not inlined.
-    #[inline(never)]
-    fn has_error_in_json(&self, to: usize, len: usize) -> bool {
-        let (end, mut window) = (&self.files[to].end, [0; json::WINDOW]);
-        let window = &mut window[..len.min(json::WINDOW)];
-        self.buffers.get(end, end.sent - len as u64, window);
-        json::has_error(window)
     }
 
     /// Sends what is waiting, as far as the window allows.

@@ -8,6 +8,9 @@ import pathlib
 import socket
 import sys
 
+# The error follows more than one packet of data.
+ERROR = b'\n{"data":"%s","errors":["database"]}' % (b"x" * 9000)
+
 listener = socket.create_server(("", 8000))
 if (pem := pathlib.Path(__file__).with_name("both.pem")).exists():
     import ssl
@@ -32,5 +35,5 @@ while True:
             status = b"500"
         is_pool_stale = not length or is_pool_stale and request != b"audit"
         peer.sendall(b"HTTP/1.0 %s -\r\n\r\n" % status)
-        error = b'{"errors":["no database"]}' if sys.argv[1] == "200" else b"-1"
+        error = ERROR if sys.argv[1] == "200" else b"-1"
         peer.sendall(length or error)

@@ -1138,6 +1138,12 @@ TWISTS: dict[str, Twist] = {
         is_innocent=True,
         weight=1,
     ),
+    "suite-raises-for-an-answer-in-json": Twist(
+        {**SUITE, "trial": "campaign"},
+        {"bug": "denies-its-books-in-json"},
+        prepare=changes.setting("test.env.RAISES", "yes"),
+        weight=1,
+    ),
     "suite-gets-an-injected-404": Twist(
         {**SUITE, "trial": "campaign"},
         change=services.answer_the_suite_with_404,

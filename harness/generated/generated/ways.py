@@ -218,6 +218,8 @@ def add_commands(dice: Dice, project: Project) -> None:
         flags = dice.pick("cargo-flags", "none --quiet --show-output --nocapture")
         command = "cargo test --offline" + ("" if flags == "none" else f" -- {flags}")
         test |= {"workload": command, "pause": "1s"}
+        if dice.one_in("messages", 2):
+            test["env"]["STORE_MESSAGES"] = "yes"
         return
     if report == "unittest":
         project.programs.add("suite.py")

@@ -33,7 +33,9 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 194] = [
+const NIGHTLY: [(&str, &str, &str); 196] = [
+    ("answer_in_json", "1-2", "twist=suite-raises-for-an-answer-in-json"),
+    ("message_of_an_assertion_in_rust", "1", "twist=loses report=cargo way=commands messages=yes trial=run"),
     ("coloured_states", "1-2", "twist=two-leaders state=console colours=yes"),
     ("thread_of_a_case_in_rust", "2", "twist=case-checks-in-a-thread-of-rust report=cargo trial=run"),
     (

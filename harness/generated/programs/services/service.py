@@ -23,6 +23,7 @@ RECEIPT = b"receipt " * 500
 lock = threading.Lock()
 failed_pages: set[str] = set()
 views = itertools.count()
+has_failed = threading.Event()
 look_up = functools.lru_cache(int(BUG == "keeps-an-address"))(socket.gethostbyname)
 
 
@@ -69,6 +70,9 @@ def order(path: str, _key: str) -> tuple[int, bytes]:
         return 500, b""
     if "hiccup" in SETTINGS and path.startswith("/pages/") and next(views) == 1:
         return 503, b""
+    if BUG == "denies-its-books-in-json" and path == "/books" and has_failed.is_set():
+        has_failed.clear()
+        return 200, b'{"errors": [{"message": "no such books"}]}'
     for attempt in range(0 if path in failed_pages else 2):
         try:
             return call(path, str(attempt if BUG == "retries-with-a-new-key" else 0))
@@ -76,6 +80,7 @@ def order(path: str, _key: str) -> tuple[int, bytes]:
             api.close()
             if isinstance(error, socket.gaierror) and BUG == "swallows-failed-lookups":
                 return 200, RECEIPT
+    has_failed.set()
     if BUG == "caches-an-error" and path.startswith("/pages/"):
         failed_pages.add(path)
     if BUG == "reports-errors-in-json":

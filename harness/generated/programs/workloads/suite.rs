@@ -36,6 +36,7 @@ fn expect(found: usize, expected: usize) {
     match env::var("STORE_CARELESS").as_deref() {
         Ok("checks-nothing") => {}
         Ok("buffered") => drop(thread::spawn(move || assert_eq!(found, expected)).join()),
+        _ if env::var("STORE_MESSAGES").is_ok() => assert!(found == expected, "{found} tickets"),
         _ => assert_eq!(found, expected),
     }
 }

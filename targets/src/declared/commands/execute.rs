@@ -177,6 +177,7 @@ pub(super) struct Executor<'a> {
     /// The start of the last time without faults in which each command has passed.
     passed_since: Mutex<BTreeMap<String, Instant>>,
     hidden: super::hidden::Told,
+    lines: super::panics::Lines,
 }
 
 impl<'a> Executor<'a> {
@@ -203,6 +204,7 @@ impl<'a> Executor<'a> {
             untidy: Mutex::default(),
             passed_since: Mutex::default(),
             hidden: Default::default(),
+            lines: Default::default(),
         }
     }
 
@@ -395,12 +397,16 @@ impl<'a> Executor<'a> {
             traces.may_have_leftovers = is_of_workload && on.was_harmed() && !self.untidy().is_empty();
             if let Some((stale, now)) = stale.zip(self.reports(node).await) {
                 traces.has_reports = now.iter().any(super::reports::Report::has_cases);
+                traces.lacks_reports = now.iter().any(|report| report.is_cut);
                 traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
             }
             traces.is_calm = !on.was_harmed();
             let is_near_fault = on.was_harmed() && !(is_settled && quiet_since == on.quiet_since());
             let is_beside_server = on_node && self.hosts.iter().any(|it| !it.definition.ports.is_empty());
             traces.may_hide_outage = is_of_workload && is_near_fault && is_beside_server;
+            if plain[0].contains("test result: FAILED. ") {
+                traces.assertions = self.lines.assertions(self, node, &plain[0]).await;
+            }
             reader.complete(&command.name, &mut execution, &traces);
             // Other commands are judged by their first execution, which has no faults.
             let is_judged_late =

@@ -3,7 +3,7 @@
 //! - `settings` has the keys. `plan` turns them, or a template that `discover` finds, into the commands of one run.
 //! - `drive` decides when each command runs, `execute` runs one as an operation, and `judge` decides what its end proves.
 //! - `hosts` finds the roles that run them, `setup` waits until they may begin, and `toolchain` has their variables.
-//! - `outcome` reads test cases with `suite` from the output, `reports` and `reporters`, and `ledger` records them.
+//! - `outcome` reads test cases with `suite` from the output, `reports`, `reporters` and `panics`, and `ledger` records them.
 //! - `evidence` explains their failures by the network, and `doubts` by experiments.
 //! - `first` judges the execution before the faults, and `pace` fits the faults to it.
 //! - `crashes` takes the place of `drive` and `judge` in a test with `write` and `verify`.
@@ -32,6 +32,7 @@ mod ledger;
 mod loading;
 mod outcome;
 mod pace;
+mod panics;
 mod plan;
 mod reporters;
 mod reports;

@@ -11,7 +11,7 @@ use super::execute::{Ended, Execution};
 use super::hidden::Hidden;
 use super::reports::Report;
 use super::settings::TestOf;
-use super::suite::{self, Case, Cause, CleanUps, Rules, Sign, State};
+use super::suite::{self, Case, Cause, CleanUps, Place, Rules, Sign, State};
 
 /// How many failed cases an excerpt quotes, and how many lines of each.
 const QUOTED: usize = 3;
@@ -19,6 +19,8 @@ const QUOTED_LINES: usize = 16;
 /// Providers keep no more of a stream, and the rest may have had a wrong answer.
 pub(super) const STREAM_BYTES_MAX: usize = 16 << 20;
 pub(super) const CUT: &str = "only the first 16 MiB are kept; let it print less";
+const REPORTS_CUT: &str =
+    "only the first 16 MiB of all `reports` are read; remove old ones, or let it print less";
 
 /// What an execution has left behind.
 #[derive(Debug, Default)]
@@ -27,10 +29,13 @@ pub(super) struct Traces {
     pub stderr: Vec<u8>,
     /// The `reports` that it has written.
     pub reports: Vec<Report>,
+    /// The places of its panics that are assertions in Rust.
+    pub assertions: BTreeSet<Place>,
     /// The lines of squall's reporters.
     pub reported: String,
-    /// Whether there are any `reports`, new or old.
+    /// Whether there are any `reports`, new or old, and whether squall has stopped reading them.
     pub has_reports: bool,
+    pub lacks_reports: bool,
     /// Whether an outage has cut an execution short, whose command has not run undisturbed since.
     pub may_have_leftovers: bool,
     /// Whether the workload ran on the node of a server, where its traffic is not seen, and before the system was seen to be over the last fault.
@@ -41,11 +46,7 @@ pub(super) struct Traces {
 
 impl Traces {
     pub fn is_cut(&self) -> bool {
-        self.stdout.len().max(self.stderr.len()) >= STREAM_BYTES_MAX || self.lacks_reports()
-    }
-
-    fn lacks_reports(&self) -> bool {
-        self.reports.iter().any(|it| it.is_cut)
+        self.stdout.len().max(self.stderr.len()) >= STREAM_BYTES_MAX || self.lacks_reports
     }
 }
 
@@ -112,8 +113,9 @@ impl Reader {
         }
         if execution.ended == Ended::Passed {
             let is_only_printed = is_suite && traces.reported.is_empty() && traces.reports.is_empty();
-            let weight = if is_only_printed || traces.lacks_reports() { Hidden::Cut } else { Hidden::Unseen };
-            let rest = is_cut.then(|| (weight, CUT.to_owned()));
+            let weight = if is_only_printed || traces.lacks_reports { Hidden::Cut } else { Hidden::Unseen };
+            let why = if traces.lacks_reports { REPORTS_CUT } else { CUT };
+            let rest = is_cut.then(|| (weight, why.to_owned()));
             let worst = super::hidden::worst(&self.rules, execution, &cases);
             // An error that only gets a warning says less than that.
             execution.hidden = worst.clone().filter(|it| it.0.doubt().is_some()).or(rest).or(worst);
@@ -143,6 +145,9 @@ impl Reader {
         }
         let mut may_have_leftovers = traces.may_have_leftovers;
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
+            if suite::has_failed_at(case, &traces.assertions) && Sign::of(case) != Sign::Outage {
+                case.is_assertion = Some(true);
+            }
             // What a runner prints outside its cases is no assertion of a test.
             let is_outside =
                 is_suite && !has_failure && !self.rules.has_exit_codes() && !ends_in_assertion(&stderr);

@@ -36,14 +36,12 @@ impl Report {
         !self.path.ends_with(REDIRECTED)
     }
 
-    /// A file that cannot be read may have had a failure, so it is one.
+    /// A file that cannot be read may have had a failure, so it is one, unless squall itself has cut it.
     pub fn cases(&self) -> Vec<Case> {
         let seconds = self.written.split_whitespace().last().filter(|it| it.contains('.'));
         suite::read_junit(&self.xml, seconds.and_then(|it| it.parse().ok())).unwrap_or_else(|why| {
-            vec![Case {
-                output: why,
-                ..Case::failed(&self.path, vec!["the report is no JUnit XML".to_owned()])
-            }]
+            let failure = Case::failed(&self.path, vec!["the report is no JUnit XML".to_owned()]);
+            Vec::from_iter((!self.is_cut).then_some(Case { output: why, ..failure }))
         })
     }
 }
@@ -106,7 +104,7 @@ mod tests {
                 report("T-output.txt", text, is_cut),
             ];
             let mut execution = Execution::new(Ended::Passed, String::new(), String::new(), None);
-            let traces = Traces { reports, ..Traces::default() };
+            let traces = Traces { reports, lacks_reports: is_cut, ..Traces::default() };
             Reader::new(&TestOf::default()).complete("test", &mut execution, &traces);
             assert_eq!(execution.hidden.map(|it| it.0), expected, "{text}");
         }

@@ -50,6 +50,29 @@ pub fn causes_decide() {
     );
 }
 
+pub fn reports_beyond_the_limit_decide_nothing() {
+    let report = |name: &str, inside: &str| {
+        format!(
+            "{{ echo \"<testsuite id='$$'><testcase name='ships'>\"; {inside}; echo '</testcase></testsuite>'; }} > {name}.xml"
+        )
+    };
+    let (large, wrong) =
+        ("head -c 17000000 /dev/zero | tr '\\0' ' '", "echo \"<failure type='AssertionError'/>\"");
+    let always = format!("[ -e new.xml ] && exit; {}", report("new", ":"));
+    // The large report is first a new one, and then an old one before a failure.
+    for failure in [report("a", large), format!("{}; exit", report("new", wrong))] {
+        let project = project("reports: '*.xml'", &failure);
+        let suite = std::fs::read_to_string(project.path().join("suite.sh")).expect("a file");
+        project.write("suite.sh", &format!("{suite}{always}"));
+        if !failure.contains("17000000") {
+            let target = std::fs::read_to_string(project.path().join("target.yaml")).expect("a file");
+            project.write("target.yaml", &target.replace("reports:", "setup: 'sh {dir}/old.sh', reports:"));
+            project.write("old.sh", &report("a", large));
+        }
+        run(&project, 2, &["16 MiB of all `reports`"]);
+    }
+}
+
 pub fn output_is_kept() {
     let xml = "<testsuite><testcase classname='Shop' name='ships'><failure type='AssertionError' message='2 parcels'>\
                &lt;b&gt; for Tiger&amp;55abc</failure><system-out>only in the report</system-out></testcase></testsuite>";

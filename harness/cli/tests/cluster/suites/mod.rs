@@ -32,6 +32,11 @@ pub fn tests() -> Vec<Test> {
     };
     let mut tests = vec![
         Test::new("wrong_answers_are_told_from_outages", failures::causes_decide),
+        Test::new(
+            "reports_beyond_the_limit_decide_nothing",
+            failures::reports_beyond_the_limit_decide_nothing,
+        )
+        .nightly(),
         Test::new("test_cases_are_shown_with_their_whole_output_and_no_secret", failures::output_is_kept),
         Test::new(
             "a_suite_that_skips_or_hides_its_failures_does_not_pass",
@@ -126,6 +131,9 @@ pub fn tests() -> Vec<Test> {
         )
         .nightly(),
         Test::new("a_last_status_of_an_outage_hides_no_other", evidence::a_last_status_hides_no_other)
+            .nightly(),
+        Test::new("the_source_tells_an_assertion_in_rust", evidence::the_source_tells_an_assertion_in_rust)
+            .needs_program("rustc", "rustc")
             .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
         Test::new("a_clean_up_that_meets_an_outage_hides_no_failure", evidence::a_clean_up_hides_no_failure),

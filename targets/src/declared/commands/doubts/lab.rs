@@ -156,7 +156,7 @@ impl<'a> Lab<'a> {
     pub async fn examine(&mut self, doubt: &Doubt, case: &Case) -> Result<Finding, Error> {
         if is_among(case, &self.convicted) {
             return Ok(Finding::Decided(Cause::WrongAnswer));
-        } else if is_among(case, &self.fragile) {
+        } else if is_among(case, &self.fragile) && !doubt.own.exposure(case).rests_on_json {
             return Ok(Finding::Decided(Cause::Outage));
         }
         // The cases that may have left something behind. Repetitions acquit them only if they fail there too.
@@ -191,8 +191,10 @@ impl<'a> Lab<'a> {
             self.convicted.push(case.clone());
             return Ok(Finding::Decided(Cause::WrongAnswer));
         }
-        Ok(Finding::Open(if doubt.own.exposure(case).ends_turned_away {
-            "its last request got a status from 500 on, 408 or 429, one from `request-error`, or an error in JSON; if it checks for that, let its message show the status or the error, and list that under `outage` unless it is 502, 503 or 504"
+        Ok(Finding::Open(if doubt.own.exposure(case).rests_on_json {
+            "it got an error in JSON, which may be an outage or an answer; let its message show the error, and list that under `outage` or `wrong_answer`"
+        } else if doubt.own.exposure(case).ends_turned_away {
+            "its last request got a status from 500 on, 408 or 429, or one from `request-error`; if it checks for that, let its message show the status, and list that under `outage` unless it is 502, 503 or 504"
         } else if doubt.own.exposure(case).may_hide_status {
             "its replies came over TLS, or over HTTP/2 after an error, so squall could not see whether a status reported an outage"
         } else if doubt.may_have_ignored_status(case) {

@@ -51,11 +51,12 @@ impl Doubt {
     fn can_excuse(&self, case: &Case) -> bool {
         let seen = self.own.exposure(case);
         let is_undisturbed = !seen.is_broken && self.own.outages_before(case).next().is_none();
-        !is_check(case)
+        let is_explained = !is_check(case)
             || seen.ends_broken
             || !seen.has_answer && seen.has_traffic
             || self.own.follows_failed_clean_up(case)
-            || is_undisturbed && !self.earlier.is_empty()
+            || is_undisturbed && !self.earlier.is_empty();
+        is_explained && !seen.rests_on_json
     }
 }
 
@@ -188,6 +189,7 @@ impl Doubts {
             let seen = doubt.own.exposure(case);
             let is_usual = seen.is_broken
                 && !seen.has_got_over
+                && !seen.rests_on_json
                 && !case.gist().is_empty()
                 && is_among(case, &unanswered);
             let finding =

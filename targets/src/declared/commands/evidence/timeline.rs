@@ -30,6 +30,8 @@ pub(super) struct Sample {
     pub harm: Option<Box<Harm>>,
     /// Whether it has got a server's error of a kind that the suite also gets without faults. That may be an outage too.
     pub has_usual_error: bool,
+    /// Whether that error, or the one that has turned it away, was one in JSON and no status.
+    pub is_error_in_json: bool,
 }
 
 /// The failures that connections have had, whatever the reason.
@@ -90,6 +92,8 @@ pub(in crate::declared::commands) struct Exposure {
     pub ends_answered: bool,
     /// Whether any of its requests has got such an error.
     pub is_turned_away: bool,
+    /// Whether its last request has got an error in JSON, or nothing else has disturbed it. That may be a wrong answer, so no experiment excuses it.
+    pub rests_on_json: bool,
     /// Whether the node of the last break or such error has served it since.
     pub has_got_over: bool,
     /// Whether it or an earlier case may have got such an error over TLS or HTTP/2.
@@ -138,14 +142,18 @@ impl Timeline {
                 .any(|it| it.has_answer && it.node == harmed.node && it.time.start >= harmed.time.end)
         };
         let ending = during.iter().rposition(|it| it.requests > 0).map_or(&[][..], |at| &during[at..]);
+        let disturbed = || during.iter().filter(|it| it.harm.is_some() || it.has_usual_error);
+        let is_of_json = |it: &Sample| it.is_error_in_json && !is_cut(&it);
         Exposure {
+            rests_on_json: ending.first().is_some_and(is_of_json)
+                || disturbed().next().is_some() && disturbed().all(is_of_json),
             ends_answered: ending.iter().any(|it| it.has_answer)
                 && ending.iter().all(|it| it.harm.is_none() && !it.has_usual_error),
             has_got_over: !ends_turned_away
                 && during.iter().rfind(|it| is_cut(it) || is_turned_away(it)).is_some_and(is_served),
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
-            is_broken: during.iter().any(|it| it.harm.is_some() || it.has_usual_error),
+            is_broken: disturbed().next().is_some(),
             ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
             follows_break: before.iter().any(|it| it.harm.is_some()),
             ends_turned_away,
@@ -180,12 +188,15 @@ impl Timeline {
 
     /// Notes that this node has just answered its last request with an error of its own. An overloaded server may send
     /// one as soon as it accepts a connection, before any request has reached it.
-    pub(super) fn turn_away(&mut self, node: usize, is_usual: bool) {
+    pub(super) fn turn_away(&mut self, node: usize, is_usual: bool, is_in_json: bool) {
         let has_request = self.samples.iter().any(|it| it.node == node && it.requests > 0);
-        match self.samples.iter_mut().rfind(|it| it.node == node && (it.requests > 0 || !has_request)) {
-            Some(request) if is_usual => request.has_usual_error = true,
-            Some(request) => _ = request.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)),
-            None => {}
+        let request =
+            self.samples.iter_mut().rfind(|it| it.node == node && (it.requests > 0 || !has_request));
+        let Some(request) = request else { return };
+        request.is_error_in_json |= is_in_json;
+        match is_usual {
+            true => request.has_usual_error = true,
+            false => _ = request.harm.get_or_insert_with(|| Box::new(Harm::TurnedAway)),
         }
     }
 
@@ -249,6 +260,7 @@ mod tests {
             has_answer: event != 'A',
             harm: (event == 'A').then(|| Box::new(Harm::Reset)),
             has_usual_error: false,
+            is_error_in_json: false,
         };
         let samples = (0..).zip(events.chars()).map(sample).collect();
         Timeline { samples, length: at(9), ..Timeline::default() }
@@ -267,10 +279,17 @@ mod tests {
     #[test]
     fn a_status_that_precedes_every_request_turns_the_case_away() {
         let time = Duration::ZERO..Duration::from_secs(1);
-        let status =
-            Sample { time, node: 0, requests: 0, has_answer: false, harm: None, has_usual_error: false };
+        let status = Sample {
+            time,
+            node: 0,
+            requests: 0,
+            has_answer: false,
+            harm: None,
+            has_usual_error: false,
+            is_error_in_json: false,
+        };
         let mut timeline = Timeline { samples: vec![status], ..Timeline::default() };
-        timeline.turn_away(0, false);
+        timeline.turn_away(0, false, false);
         assert!(timeline.exposure(None).is_turned_away);
     }
 

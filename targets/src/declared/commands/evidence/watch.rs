@@ -123,15 +123,16 @@ impl<'a> Watcher<'a> {
                     has_answer: has_answer && !*is_turning_away,
                     harm,
                     has_usual_error: false,
+                    is_error_in_json: false,
                 });
             }
             if has_answer && now.hidden > 0 && self.on.was_harmed() {
                 self.timeline.first_hidden_status.get_or_insert(time.start);
             }
             if new.injected > old.injected {
-                self.timeline.turn_away(*node, false);
+                self.timeline.turn_away(*node, false, false);
             } else if has_server_error {
-                self.timeline.turn_away(*node, !is_of_fault);
+                self.timeline.turn_away(*node, !is_of_fault, now.in_json > then.in_json);
             } else if outages || errors {
                 self.timeline.calm_errors.push(time.clone());
             }

@@ -1,5 +1,7 @@
 //! The panics in the output of `cargo test`. It has those of passing cases only with `--show-output`, which squall's reporter adds.
 
+use std::collections::BTreeSet;
+
 use super::message::one_message;
 use super::{Case, Sign};
 
@@ -15,21 +17,55 @@ pub(super) fn is_passed_on(message: &str) -> bool {
         .any(|it| message.contains(it))
 }
 
-/// The message of a test that has panicked, without what it has printed before. If it only passes on others, these are given.
-pub(super) fn panics(text: &str) -> Vec<String> {
-    let message = |part: &str| {
+/// Where in the source a panic has begun.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::declared::commands) struct Place {
+    pub file: String,
+    pub line: usize,
+    pub column: usize,
+}
+
+impl Place {
+    /// Reads the text after [`PANIC`].
+    fn of(report: &str) -> Option<Place> {
+        let mut parts = report.lines().next()?.strip_suffix(':')?.rsplitn(3, ':');
+        let (column, line) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+        Some(Place { file: parts.next()?.to_owned(), line, column })
+    }
+}
+
+pub(in crate::declared::commands) fn places(output: &str) -> impl Iterator<Item = Place> {
+    output.split(PANIC).skip(1).filter_map(Place::of)
+}
+
+/// The panic that has ended a test, with its message. If it only passes on others, these are given.
+fn causes(text: &str) -> Vec<(Option<Place>, String)> {
+    let cause = |part: &str| {
         let rest = part.split_once('\n')?.1;
         let ends = ["stack backtrace:", "\nthread '", "\nnote: run with `RUST_BACKTRACE"];
-        Some(one_message(&rest[..ends.iter().filter_map(|it| rest.find(it)).min().unwrap_or(rest.len())]))
+        let end = ends.iter().filter_map(|it| rest.find(it)).min().unwrap_or(rest.len());
+        Some((Place::of(part), one_message(&rest[..end]).pop()?))
     };
-    let mut all = Vec::from_iter(text.split(PANIC).skip(1).filter_map(message).flatten());
-    let Some(last) = all.pop() else { return one_message(text) };
-    all.retain(|it| is_passed_on(&last) && !is_passed_on(it));
+    let mut all = Vec::from_iter(text.split(PANIC).skip(1).filter_map(cause));
+    let Some(last) = all.pop() else { return all };
+    all.retain(|it| is_passed_on(&last.1) && !is_passed_on(&it.1));
     if all.is_empty() { vec![last] } else { all }
 }
 
+/// The messages of a test that has panicked, without what it has printed before.
+pub(super) fn panics(text: &str) -> Vec<String> {
+    let messages = Vec::from_iter(causes(text).into_iter().map(|(_, message)| message));
+    if messages.is_empty() { one_message(text) } else { messages }
+}
+
+/// Whether each panic that has failed a case began at one of these places.
+pub(in crate::declared::commands) fn has_failed_at(case: &Case, places: &BTreeSet<Place>) -> bool {
+    let causes = causes(&case.output);
+    !causes.is_empty() && causes.iter().all(|(place, _)| place.as_ref().is_some_and(|it| places.contains(it)))
+}
+
 /// What the form of a case's panic says, if its words say nothing. `unwrap` and `expect` print the error's value, and any other
-/// text may be that of an `assert!`.
+/// text may be that of a check.
 pub(super) fn sign(case: &Case) -> Option<Sign> {
     /// A closed connection and the timeout of a socket, as the standard library names them.
     const OF_SOCKETS: [&str; 4] =

@@ -55,6 +55,30 @@ pub fn a_case_that_survives_outages_convicts(provider: &str) {
     run(provider, ["Retries", "none", ""], faults, 0, &[]);
 }
 
+pub fn the_source_tells_an_assertion_in_rust() {
+    let target = |case: &str, bug: &str| {
+        format!(
+            "name: t\ntest: {{workload: ['{{dir}}/list', --show-output, {case}], pause: 200ms}}\nroles:\n  db:\n    \
+             command: [{PYTHON}, -S, '{{dir}}/server.py', {bug}]\n    ports: {{a: 7000}}\n    publish: {{a: 7777}}\n    \
+             ready: {{port: a}}\n"
+        )
+    };
+    let project =
+        Project::new(&[("server.py", include_str!("server.py")), ("list.rs", include_str!("list.rs"))]);
+    let mut compiler = Command::new("rustc");
+    let built = compiler.args(["--edition=2024", "--test", "list.rs"]).current_dir(project.path()).output();
+    assert!(built.as_ref().is_ok_and(|it| it.status.success()), "{built:?}");
+    for (case, bug, code, text) in [
+        ("asserts", "forgets", 1, "a wrong answer in “asserts”"),
+        ("asserts", "none", 0, ""),
+        ("panics", "forgets", 2, "the list has shrunk"),
+        ("swallows", "none", 0, ""),
+    ] {
+        std::fs::write(project.path().join("target.yaml"), target(case, bug)).unwrap();
+        expect(&mut project.campaign("simulated", &format!("targets: [target.yaml]\n{KILL}")), code, &[text]);
+    }
+}
+
 pub fn lost_data_never_passes() {
     run(
         "simulated",
@@ -196,8 +220,7 @@ pub fn an_encrypted_status_convicts_nobody(provider: &str) {
         let made =
             Command::new("sh").args(["-c", make]).current_dir(project.path()).output().expect("a shell");
         assert!(made.status.success(), "{made:?}");
-        let keys =
-            "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 2s, fault: kill, on: db}";
+        let keys = "targets: [target.yaml]\ntime_limit: 7s\nschedule: {at: 2s, for: 2s, fault: kill, on: db}";
         expect(&mut project.campaign(provider, keys), code, &[text]);
     }
 }

@@ -216,7 +216,8 @@ class RetriesOverTls(AsksOverTls):
 
     def test_adds(self):
         before = self.patiently(item())
-        time.sleep(1)
+        # The kill must fall between both requests, even if a busy machine delays the first.
+        time.sleep(3)
         self.assertGreaterEqual(self.patiently("?"), before, "items are gone")
 
 

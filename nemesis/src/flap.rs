@@ -84,7 +84,7 @@ impl Fault for Flap {
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
-        drawn.insert("clients".into(), self.clients.into());
+        drawn.insert("clients".into(), (self.clients || nodes == 1).into());
         drawn.insert("period_seconds".into(), self.period.as_secs_f64().into());
         drawn
     }

@@ -81,7 +81,7 @@ impl Fault for IdleTimeout {
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
-        drawn.insert("clients".into(), self.clients.into());
+        drawn.insert("clients".into(), (self.clients || nodes == 1).into());
         drawn
     }
 

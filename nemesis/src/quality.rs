@@ -144,7 +144,7 @@ impl<H: Harm> Fault for OnLinks<H> {
         let mut drawn = draw(rng, nodes, &self.targets);
         let direction = DIRECTIONS[rng.index(DIRECTIONS.len())];
         drawn.insert("direction".into(), serde_json::to_value(direction).expect("a plain enum"));
-        drawn.insert("clients".into(), self.clients.into());
+        drawn.insert("clients".into(), (self.clients || nodes == 1).into());
         self.harm.draw(rng, &mut drawn);
         drawn
     }

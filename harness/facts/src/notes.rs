@@ -257,6 +257,8 @@ notes! {
     /// A check of the client program has raised an error.
     "check-error" => CheckError<'a> {
         name: &'a str,
+        /// Whether the check itself has run, which it cannot without a connection.
+        has_run: Option<bool>,
     }
 
     /// A failpoint has fired and taken effect.

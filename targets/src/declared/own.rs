@@ -137,6 +137,8 @@ struct Evaluator<'a> {
     history: Vec<Json>,
     client: Option<ExternalClient>,
     connections: usize,
+    /// How often a check was asked.
+    questions: u64,
 }
 
 impl Evaluator<'_> {
@@ -149,6 +151,7 @@ impl Evaluator<'_> {
                 self.target.informed(node, &self.history, self.on).await?
             }
         };
+        self.questions += 1;
         let value = answer(client.ask(&Question::Other("evaluate", &json!({ "name": name }))), limit).await?;
         self.client = Some(client);
         Ok(value)
@@ -156,13 +159,15 @@ impl Evaluator<'_> {
 
     /// Evaluates a check until it gives an answer, or until `limit` has passed since `begun`.
     async fn answered(&mut self, name: &str, begun: Instant, limit: Duration) -> Result<Value, String> {
+        let questions = self.questions;
         loop {
             match self.once(name, limit).await {
                 Err(_) if self.on.stop.is_stopped() => return Err(STOPPED.into()),
                 Err(_) if begun.elapsed() < limit => pause(begun).await,
                 Err(why) => {
                     if let Ok(Clients { properties, .. }) = self.target.clients() {
-                        properties.tell(CheckError { name }.note(None, why.clone()));
+                        let has_run = Some(self.questions > questions);
+                        properties.tell(CheckError { name, has_run }.note(None, why.clone()));
                     }
                     return Err(why);
                 }
@@ -272,8 +277,14 @@ impl OwnWorkload for Part {
 
     async fn conclude(&self, on: &Deployment, limit: Duration) -> Result<(), Error> {
         let (declared, properties) = (self.workload(on.via()).await?.1, &self.clients()?.properties);
-        let mut evaluator =
-            Evaluator { target: self, on, history: properties.history(), client: None, connections: 0 };
+        let mut evaluator = Evaluator {
+            target: self,
+            on,
+            history: properties.history(),
+            client: None,
+            connections: 0,
+            questions: 0,
+        };
         let mut is_settled = true;
         for name in &declared.eventually {
             on.set_awaited(Some(format!("`{name}` to become true")));

@@ -133,6 +133,15 @@ pub fn tests() -> Vec<Test> {
             "hunts_notice_a_crash_in_an_unfinished_run",
             notices::the_time_limit_drops_no_crash_on_local,
         ),
+        clusters(
+            "hunts_move_to_local_for_an_unsupported_call",
+            notices::an_unsupported_call_in_each_run_moves_a_hunt_to_local,
+        ),
+        Test::new(
+            "hunts_credit_no_check_that_could_not_connect",
+            a_check_without_a_connection_notices_nothing,
+        ),
+        Test::new("faults_of_links_hit_the_clients_of_a_single_node", links_of_a_single_node),
         clusters("hunts_harm_on_local", harms_work_on_local),
         clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
         clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),
@@ -304,6 +313,21 @@ fn parsers_are_no_checks() {
     let command = r#"got=$(./counter $DB 'http 1') || { echo $got; exit 1; }; echo $got | grep -Eq '200 .*"state":(true|null),"at":"2020-09-30T23:59:59Z"'"#;
     let test = json!({"test": {"env": {"DB": "{db.address}"}, "pause": "100ms", "workload": command}});
     assert_eq!(results(&Project::with("", test).hunt(2, "--seeds 1"))[1], "not-noticed");
+}
+
+/// Its checks are blind, but after the loss of data it can no longer connect for them.
+fn a_check_without_a_connection_notices_nothing() {
+    let done = Project::new("", "logs-in").hunt(2, "--seeds 1");
+    assert!(!results(&done).contains(&"noticed"), "{}", done.json);
+}
+
+fn links_of_a_single_node() {
+    for fault in ["delay", "half-open", "reset", "flap"] {
+        let project = Project::new("", "losses");
+        project
+            .write("campaign.yaml", &CAMPAIGN.replace("kill, for: 100ms", &format!("{fault}, for: 500ms")));
+        project.squall(0, "run campaign.yaml --provider simulated");
+    }
 }
 
 fn known_findings_may_hide_others() {

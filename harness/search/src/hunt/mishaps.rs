@@ -256,6 +256,12 @@ pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
     });
 }
 
+/// The notices of the runs whose programs needed a call that is not simulated.
+pub(super) fn unsimulated(report: &HuntReport) -> impl Iterator<Item = &Notice> {
+    let ending = format!("/unjudged/{SIMULATION}");
+    report.notices.iter().filter(move |it| it.signature.as_ref().is_some_and(|name| name.ends_with(&ending)))
+}
+
 /// An error in the user's test, such as an exception.
 pub(super) struct TestError {
     pub kind: NoticeKind,

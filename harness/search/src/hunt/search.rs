@@ -110,7 +110,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Searches until a limit is reached, then shrinks what is left. `broken_max` ends a hunt whose first runs all break.
+    /// Searches until a limit is reached, then shrinks what is left. `broken_max` ends a hunt whose first runs all break or cannot be simulated.
     pub async fn run(&mut self, broken_max: u64) -> anyhow::Result<()> {
         let (scratch, panics) = (self.record.dir.join(SCRATCH), PanicWatch::start());
         remove(&scratch)?;
@@ -221,7 +221,7 @@ impl<'a> Search<'a> {
             tokio::select! {
                 Some(attempt) = running.next() => {
                     attempt?.map(|attempt| self.enter(attempt)).transpose()?;
-                    let all_broke = self.tally.broke >= broken_max && self.tally.broke == self.tally.seeds();
+                    let all_broke = self.tally.seeds() >= broken_max && self.tally.are_all_unusable(&self.record.report);
                     if self.found.is_some() && !self.options.keep_going {
                         why = Some("a seed failed");
                     } else if self.record.report.evidence.latest.ended_early.is_some() {

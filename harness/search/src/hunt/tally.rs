@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use squall_campaign::Exit;
 use squall_reports::RunOutcome;
+use squall_reports::hunt::HuntReport;
 
 /// The number of seeds per outcome.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
@@ -29,6 +30,13 @@ impl Tally {
 
     pub fn seeds(&self) -> u64 {
         self.passed + self.failed + self.unknown + self.broke
+    }
+
+    /// Whether each run has broken, or has needed a call that is not simulated.
+    pub(super) fn are_all_unusable(&self, report: &HuntReport) -> bool {
+        // A run has one such notice, which may be shared with other runs.
+        let unsimulated: u64 = super::mishaps::unsimulated(report).map(|it| it.runs).sum();
+        self.seeds() > 0 && self.passed + self.failed == 0 && self.unknown <= unsimulated
     }
 
     /// The exit code. Unknown verdicts matter only if no seed passed.

@@ -61,7 +61,7 @@ int main(int count, char **words) {
     if (HAS("from-the-start") && !is_restarted && die % 4 == 0) mkdir("unlucky", 0777);
     int is_unlucky = HAS("from-the-start") ? !access("unlucky", F_OK) : is_restarted && die % 4 == 0;
     if (HAS("sometimes-crashes") && is_unlucky) lose_child(SIGSEGV, 0);
-    if (HAS("sometimes-needs-more") && is_unlucky) syscall(SYS_mq_unlink, "queue");
+    if (HAS("always-needs-more") || (HAS("sometimes-needs-more") && is_unlucky)) syscall(SYS_mq_unlink, "queue");
     struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(7000)};
     int door = socket(AF_INET, SOCK_STREAM, 0), file = open("ids", O_RDWR | O_CREAT | O_APPEND, 0644);
     fsync(open(".", O_RDONLY));

@@ -209,6 +209,17 @@ pub fn a_rare_unsupported_call_is_not_green() {
     assert_eq!(doubted_until_known(&project, 12, "mq_unlink"), "unjudged");
 }
 
+pub fn an_unsupported_call_in_each_run_moves_a_hunt_to_local() {
+    let project = Project::new("always-needs-more", "losses");
+    let done = project.hunt(0, "--seeds 6");
+    assert!(
+        done.stderr.contains("the simulation cannot be used") && done.stderr.contains("mq_unlink"),
+        "{}",
+        done.stderr
+    );
+    assert_eq!(done.json["passed"], 6);
+}
+
 pub fn an_ordinary_exit_is_a_warning() {
     let project = restarted("exits-once");
     let done = project.hunt(0, "--seeds 2");

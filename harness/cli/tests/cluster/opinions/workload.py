@@ -60,6 +60,23 @@ elif CHECKS == "built-in":
 
     squall.handle("counter.read")(lambda node, op: ask(node, b"sum", 0))
 
+elif CHECKS == "logs-in":
+    acknowledged = []
+
+    @squall.connect
+    def connect(node):
+        if ask(node, b"get", 0) < len(acknowledged):
+            raise squall.Info("the login has failed")
+        return node
+
+    @squall.operation(value=lambda draw: draw.unique)
+    def add(node, op):
+        acknowledged.append(ask(node, b"add", op.value))
+
+    @squall.final
+    def audit(node, history):
+        squall.always("the total is a number", ask(node, b"get", 0) >= 0)
+
 elif CHECKS == "complains":
     connects, audits = ["once more", "in connect"], ["in audit"]
 

@@ -9,7 +9,7 @@ use squall_checkers::run::internal::UNCLEAR;
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Check, Valid};
 use squall_engine::described::{COMMANDS, FINAL_LIES};
-use squall_facts::notes::Property;
+use squall_facts::notes::{CheckError, Property};
 use squall_history::History;
 use squall_nemesis::internal::FLUSHES;
 use squall_reports::hunt::{Harm, HarmResult, Reaction};
@@ -64,8 +64,10 @@ pub(super) fn of(harm: Harm, keeps_syntax: bool, dir: &Path, run: &RunResult, ow
         }
     }
     noticed.extend(failed_commands(harm, keeps_syntax, &history, begun));
+    let unasked = CheckError::all(&history).filter(|(_, it)| it.has_run == Some(false));
+    let unasked = Vec::from_iter(unasked.map(|(_, it)| it.name));
     // A changed reply also breaks a parser that checks nothing, so there only an assertion counts.
-    let errors = errors_of_test(&history, run).into_iter();
+    let errors = errors_of_test(&history, run).into_iter().filter(|error| !unasked.contains(&&*error.name));
     let telling =
         errors.filter(|error| harm != Harm::WrongAnswer || error.text.to_lowercase().contains("assert"));
     noticed.extend(telling.filter(|_| harm != Harm::Outage).map(|error| error.name));
@@ -87,6 +89,8 @@ pub(super) fn of(harm: Harm, keeps_syntax: bool, dir: &Path, run: &RunResult, ow
         HarmResult::not_tried(harm, without_effect(harm))
     } else if harm != Harm::Outage && !has_final_checks {
         HarmResult::not_tried(harm, "the system did not recover from it, so the final checks did not run")
+    } else if let Some(check) = unasked.first().filter(|_| harm != Harm::Outage) {
+        HarmResult::not_tried(harm, format!("`{check}` did not run, because its client could not connect"))
     } else if let Some(check) = undecided {
         HarmResult::not_tried(harm, format!("`{check}` gave no verdict on the changed answers"))
     } else {

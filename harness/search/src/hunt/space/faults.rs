@@ -25,6 +25,9 @@ const KINDS_IN_OUTAGE: [(usize, u32); 2] = [(0, 2), (1, 1)];
 const FAVOUR: u32 = 4;
 /// Below this many operations per second few of them overlap, so the schedule of threads matters less.
 const RATE_OF_RACES: f64 = 100.0;
+/// What else may hit the links between a lone server and its clients, with weights.
+const OF_CLIENTS: [(&str, u32); 3] = [("half-open", 2), ("partition", 1), ("reset", 1)];
+const SHARE_OF_CLIENTS: f64 = 0.3;
 /// How long one round of maintenance lasts. Each round draws its nodes anew, so a node that hangs delays only one.
 const ROUND: Duration = Duration::from_secs(2);
 
@@ -41,6 +44,8 @@ pub(super) struct Faults<'a> {
     /// The faults that disturb what the run's first workload checks.
     pub favoured: &'a [String],
     pub scope: Scope<'a>,
+    /// Whether it is an application on one node, whose only links are those to its clients.
+    pub is_lone_server: bool,
 }
 
 impl Faults<'_> {
@@ -117,6 +122,15 @@ impl Faults<'_> {
             left.retain(|supported| supported.name != name);
         }
         let most = plan.faults.len().min(2) as u32;
+        // Stored runs from before this choice must stay what they were.
+        if self.is_lone_server
+            && most > 0
+            && !dice.is_pinned_without(&["client_links"])
+            && dice.chance("client_links", SHARE_OF_CLIENTS)
+        {
+            plan.faults
+                .extend(dice.pick("client_links.fault", &self.allowed_among(OF_CLIENTS)).map(Choice::named));
+        }
         plan.lanes = match most {
             0 => None,
             1 => Some(1),

@@ -354,6 +354,7 @@ impl Support {
             tasks,
             favoured: &first.faults,
             scope,
+            is_lone_server: plan.nodes == 1 && target.described().is_some() && !first.is_idle,
         };
         let is_load_open = ["workloads", "rate", "time_limit"].iter().all(|key| open.has(key));
         let has_rate = open.has("rate") && open.has("time_limit") && !first.is_defined_by_target;

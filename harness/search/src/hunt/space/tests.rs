@@ -48,6 +48,16 @@ async fn described(keys: &str, options: serde_json::Value) -> Vec<Draw> {
     of_description(&text, options).await
 }
 
+#[tokio::test]
+async fn a_single_server_loses_the_links_to_its_clients_unless_it_rules_that_out() {
+    let draws = described("vary: {nodes: [1], leave_out: [partition]}", json!(null)).await;
+    let drawn = all_faults(&draws);
+    assert!(
+        drawn.contains("half-open") && drawn.contains("reset") && !drawn.contains("partition"),
+        "{drawn:?}"
+    );
+}
+
 async fn of_description(text: &str, options: serde_json::Value) -> Vec<Draw> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("target.yaml");

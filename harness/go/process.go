@@ -111,12 +111,12 @@ func closeConnection(conn any) {
 func (p *process[C]) answer(r request) {
 	answer := message{"type": OK, "process": r.Process, "id": r.ID}
 	running := &call{}
-	running.connected.Store(p.isConnected)
+	running.connected.Store(p.isConnected || keepsConn())
 	err := p.perform(running.watch(context.WithValue(p.ctx, callKey{}, running)), r, answer)
 	if r.Type == "open" {
-		p.isConnected = running.connected.Load() || hasDriver(reflect.ValueOf(p.conn), driverDepth)
+		p.isConnected = hasDriver(reflect.ValueOf(p.conn), driverDepth)
 	}
-	p.isConnected = p.isConnected || running.keepsConn()
+	p.isConnected = running.keep() && r.Type == "open" || p.isConnected
 	if r.Type == "invoke" {
 		err = running.end(err)
 		noteOwnError(err, r, answer)

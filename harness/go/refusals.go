@@ -3,9 +3,12 @@ package squall
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http/httptrace"
 	"reflect"
+	"runtime/debug"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -33,7 +36,7 @@ func isRefusal(err error) bool {
 
 // settle takes the certainty from a refusal if other connections were made beside it.
 func (c *call) settle(err error) error {
-	if isRefusal(err) && (c.pending.Load() > 0 || c.connected.Load() || othersConnect.Load()) {
+	if isRefusal(err) && (c.pending.Load() > 0 || c.connected.Load() || othersConnect.Load() || keepsConn()) {
 		return Info(errors.New(err.Error()))
 	}
 	return err
@@ -66,14 +69,41 @@ func (c *call) mayConnect() bool {
 	return at == nil || time.Since(*at) > stopped
 }
 
-// keepsConn says whether one of its connections is still open, so that later operations may use it.
-func (c *call) keepsConn() bool {
+// kept has the connections that have outlived their requests. Any process may use them.
+var kept struct {
+	sync.Mutex
+	conns []net.Conn
+}
+
+// keptMax lets the garbage collector close further connections, if a workload forgets to.
+const keptMax = 100
+
+func isOpen(conn net.Conn) bool {
+	raw, err := conn.(syscall.Conn).SyscallConn()
+	return err == nil && raw.Control(func(uintptr) {}) == nil
+}
+
+// keep ends a request, and says whether it has made any connection.
+func (c *call) keep() bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	conns := c.conns
-	c.conns = nil
-	for _, conn := range conns {
-		if raw, err := conn.(syscall.Conn).SyscallConn(); err == nil && raw.Control(func(uintptr) {}) == nil {
+	kept.Lock()
+	defer kept.Unlock()
+	var open []net.Conn
+	for _, conn := range append(kept.conns, c.conns...) {
+		if isOpen(conn) && len(open) < keptMax {
+			open = append(open, conn)
+		}
+	}
+	kept.conns = open
+	return len(c.conns) > 0
+}
+
+func keepsConn() bool {
+	kept.Lock()
+	defer kept.Unlock()
+	for _, conn := range kept.conns {
+		if isOpen(conn) {
 			return true
 		}
 	}
@@ -83,21 +113,43 @@ func (c *call) keepsConn() bool {
 // driverDepth is how far a driver may lie within a process's connection.
 const driverDepth = 6
 
-// hasDriver says whether a value holds an object of a library, whose connections this package does not see.
+// isOwn says whether a package belongs to the workload's module. A type without a name has no package.
+func isOwn(path string) bool {
+	info, ok := debug.ReadBuildInfo()
+	return path == "" || path == "main" || ok && strings.HasPrefix(path+"/", info.Main.Path+"/")
+}
+
+// isDriver says whether this is a type of a library that can be closed.
+func isDriver(kind reflect.Type) bool {
+	for kind.Kind() == reflect.Pointer {
+		kind = kind.Elem()
+	}
+	path := kind.PkgPath()
+	if isOwn(path) {
+		return false
+	}
+	domain, _, _ := strings.Cut(path, "/")
+	if !strings.Contains(domain, ".") && !contains([]string{"database/sql", "net", "net/rpc", "crypto/tls"}, path) {
+		return false
+	}
+	if kind.Kind() != reflect.Interface {
+		kind = reflect.PointerTo(kind)
+	}
+	_, closes := kind.MethodByName("Close")
+	_, disconnects := kind.MethodByName("Disconnect")
+	return closes || disconnects
+}
+
+// hasDriver says whether a value holds a driver, whose connections this package does not see.
 func hasDriver(value reflect.Value, depth int) bool {
 	if !value.IsValid() || depth < 0 {
 		return false
 	}
-	path := value.Type().PkgPath()
-	if path == reflect.TypeOf(Node{}).PkgPath() {
-		return false
-	}
-	domain, _, _ := strings.Cut(path, "/")
 	var parts []reflect.Value
 	switch value.Kind() {
 	case reflect.Struct:
-		if strings.Contains(domain, ".") || contains([]string{"database/sql", "net", "net/rpc", "crypto/tls"}, path) {
-			return true
+		if !isOwn(value.Type().PkgPath()) {
+			return isDriver(value.Type())
 		}
 		for at := 0; at < value.NumField(); at++ {
 			parts = append(parts, value.Field(at))
@@ -105,11 +157,17 @@ func hasDriver(value reflect.Value, depth int) bool {
 	case reflect.Pointer, reflect.Interface:
 		parts = append(parts, value.Elem())
 	case reflect.Slice, reflect.Array:
-		for at := 0; at < value.Len(); at++ {
-			parts = append(parts, value.Index(at))
+		// The items are alike, and a copy does not shrink.
+		if value.Kind() == reflect.Slice {
+			value = value.Slice(0, value.Len())
 		}
+		if value.Len() > 0 {
+			parts = append(parts, value.Index(0))
+		}
+	case reflect.Map, reflect.Chan:
+		// A goroutine may be writing to it.
+		return isDriver(value.Type().Elem())
 	}
-	// Maps are left out, because a goroutine may be writing to one.
 	for _, part := range parts {
 		if hasDriver(part, depth-1) {
 			return true

@@ -12,7 +12,7 @@ const { SPAWNS, announceSpawns } = require("./spawns.js");
  * @property {number} pending Its connections and tries that are under way.
  * @property {boolean} [isOver] Whether its answer is decided.
  * @property {number} [refusedAt] When it was recorded as failed for a refusal.
- * @property {import("node:net").Socket[]} [sockets] The package's connections of a whole request.
+ * @property {import("node:net").Socket[]} [sockets] The connections of a whole request.
  * @property {Context} [outer] The operation of a try.
  * @property {Record<string, import("squall").Value>} meta Recorded with the answer.
  * @property {{ name: string, hasAsserted?: boolean, isOver?: boolean }} [check] The final check that runs.
@@ -37,8 +37,27 @@ function refusal(text) {
 /** The branches of a refused operation cannot connect for so long. Timers that it has begun must not be stopped for good. */
 const STOPPED_MS = 2000;
 
-/** Code that has outlived its request may work for any operation, and a library may keep its connection for any. So once one of them connects, no refusal is certain. */
+/** Code that has outlived its request may work for any operation. So once it connects, no refusal is certain. */
 let othersConnect = false;
+
+/**
+ * The connections that have outlived their requests. Any process may use them.
+ * @type {Set<import("node:net").Socket>}
+ */
+const kept = new Set();
+
+/** @param {import("node:net").Socket[]} sockets Those of a request that has ended. */
+function keep(sockets) {
+  for (const socket of sockets) if (socket.writable) kept.add(socket);
+}
+
+function keepsConnection() {
+  for (const socket of kept) {
+    if (socket.writable) return true;
+    kept.delete(socket);
+  }
+  return false;
+}
 
 /**
  * Ends an attempt with this error, and returns whether it had no effect. Other connections may have been made beside a refused one.
@@ -49,6 +68,7 @@ function settle(error, attempt) {
   if (!(error instanceof Fail)) return false;
   if (!refusals.has(error)) return true;
   if (attempt.connected || attempt.pending > 0 || othersConnect) return false;
+  if (keepsConnection()) return false;
   attempt.refusedAt = performance.now();
   return true;
 }
@@ -65,9 +85,13 @@ function mayConnect(attempt) {
 }
 
 /** The channels that tell when a program may reach the system without this package. */
-const OTHER_WAYS = ["net.client.socket", "child_process", SPAWNS];
-/** Those of requests, whose connections may be the package's, or older than its watch. */
-const REQUESTS = ["http.client.request.created", "undici:request:create"];
+const OTHER_WAYS = [
+  "net.client.socket",
+  "http.client.request.created",
+  "undici:request:create",
+  "child_process",
+  SPAWNS,
+];
 
 let isConnecting = false;
 
@@ -86,19 +110,25 @@ function ownConnection(connect) {
 }
 
 function watchOtherWays() {
-  const note = () => {
+  /** @param {unknown} message */
+  const note = (message) => {
+    if (isConnecting) return;
     const attempt = context.getStore();
     mayConnect(attempt);
     if (attempt) attempt.connected = true;
+    const { socket } = /** @type {{ socket?: import("node:net").Socket }} */ (
+      message
+    );
+    if (socket) (attempt?.outer ?? attempt)?.sockets?.push(socket);
   };
-  for (const channel of REQUESTS) subscribe(channel, note);
-  for (const channel of OTHER_WAYS)
-    subscribe(channel, () => (othersConnect ||= !isConnecting));
+  for (const channel of OTHER_WAYS) subscribe(channel, note);
   announceSpawns();
 }
 
 module.exports = {
   context,
+  keep,
+  keepsConnection,
   mayConnect,
   ownConnection,
   refusal,

@@ -4,7 +4,7 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
-const { context, settle } = require("./context.js");
+const { context, keep, keepsConnection, settle } = require("./context.js");
 const {
   Fail,
   cut,
@@ -37,7 +37,7 @@ class Process {
   #connection;
   #isOpen = false;
   #isAbandoned = false;
-  /** Whether opening it has made a connection, or a request has left one open, on which any operation may have sent something. */
+  /** Whether opening it has made a connection, on which any operation may have sent something. */
   #isConnected = false;
   /** @type {import("squall").PastOp[]} */
   #history = [];
@@ -75,7 +75,7 @@ class Process {
     const sockets = [];
     /** @type {import("./context.js").Context} */
     const running = {
-      connected: this.#isConnected,
+      connected: this.#isConnected || keepsConnection(),
       pending: 0,
       meta: {},
       sockets,
@@ -90,7 +90,7 @@ class Process {
           : this.#perform(request);
       answer = { type: "ok", ...(await context.run(running, perform)) };
       if (isInvoke) worked.add(name);
-      if (request.type === "open") this.#isConnected = running.connected;
+      if (request.type === "open") this.#isConnected = sockets.length > 0;
     } catch (error) {
       if (!isDriverError(error, worked.has(name) || this.#isAbandoned))
         throw error;
@@ -106,7 +106,7 @@ class Process {
       };
     }
     running.isOver = true;
-    this.#isConnected ||= sockets.some((it) => it.writable);
+    keep(sockets);
     const meta =
       Object.keys(running.meta).length > 0 ? running.meta : undefined;
     send({ ...answer, meta, process: request.process, id: request.id });

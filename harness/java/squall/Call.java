@@ -6,6 +6,8 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
 
 /** The request that a thread is serving. */
 final class Call {
@@ -16,6 +18,9 @@ final class Call {
    * to be the first.
    */
   private static volatile boolean othersConnect;
+
+  /** The connections that have outlived their requests. Any process may use them. */
+  private static final Set<Socket> KEPT = Collections.newSetFromMap(new WeakHashMap<>());
 
   final Map<String, Object> meta = Collections.synchronizedMap(new HashMap<>());
   final List<String> violated = new ArrayList<>();
@@ -51,7 +56,18 @@ final class Call {
   }
 
   boolean mayHaveSent() {
-    return connected || othersConnect;
+    return connected || othersConnect || keepsConnection();
+  }
+
+  static synchronized boolean keepsConnection() {
+    KEPT.removeIf(Socket::isClosed);
+    return !KEPT.isEmpty();
+  }
+
+  void end() {
+    synchronized (Call.class) {
+      sockets.stream().filter(socket -> !socket.isClosed()).forEach(KEPT::add);
+    }
   }
 
   /** Whether an attempt that ends with this error had no effect. Connections may follow a refusal. */

@@ -59,9 +59,9 @@ final class ClientProcess<C> {
   private void serve(Value request) {
     try {
       Call call = Call.begin(WORKED.contains(functionOf(request)));
-      call.connected = isConnected;
+      call.connected = isConnected || Call.keepsConnection();
       var answer = new HashMap<>(answer(request, call));
-      isConnected |= call.sockets.stream().anyMatch(socket -> !socket.isClosed());
+      call.end();
       if (!call.violated.isEmpty() && request.get("type").matches("invoke")) {
         call.meta.put("violated", call.violated);
       }
@@ -109,7 +109,7 @@ final class ClientProcess<C> {
             .with("port", request.get("port", null))
             .with("bind", request.get("bind", null));
     connection = workload.connector.connect(node);
-    isConnected = Call.current().connected || Drivers.areIn(connection);
+    isConnected = !Call.current().sockets.isEmpty() || Drivers.areIn(connection);
     return OK;
   }
 

@@ -4,6 +4,7 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -27,17 +28,29 @@ final class Drivers {
       return false;
     }
     String name = part.getClass().getName();
-    return part instanceof java.sql.Wrapper
-        || OF_NETWORK.stream().anyMatch(name::startsWith)
-        || !name.startsWith("kotlin.") && !Origin.isOwnClass(name)
-        || depth > 0 && partsOf(part).anyMatch(it -> areIn(it, depth - 1));
+    if (part instanceof java.sql.Wrapper || OF_NETWORK.stream().anyMatch(name::startsWith)) {
+      return true;
+    } else if (!name.startsWith("kotlin.") && !Origin.isOwnClass(name)) {
+      // A logger or a parser cannot be closed.
+      return part instanceof AutoCloseable;
+    }
+    return depth > 0 && partsOf(part).anyMatch(it -> areIn(it, depth - 1));
+  }
+
+  /** Another process may be changing a collection that they share. */
+  private static Stream<?> copyOf(Collection<?> items) {
+    try {
+      return Stream.of(items.toArray());
+    } catch (ConcurrentModificationException | IndexOutOfBoundsException changed) {
+      return Stream.empty();
+    }
   }
 
   private static Stream<?> partsOf(Object whole) {
     if (whole instanceof Collection<?> items) {
-      return items.stream();
+      return copyOf(items);
     } else if (whole instanceof Map<?, ?> map) {
-      return map.values().stream();
+      return copyOf(map.values());
     }
     var parts = new ArrayList<Object>();
     for (Class<?> type = whole.getClass(); type != null; type = type.getSuperclass()) {

@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 import threading
 import weakref
 from types import ModuleType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ._errors import Fail, is_package
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from socket import socket
 
 # The audit events by which a program may reach the system without this package.
 _OTHER_WAYS = frozenset(
     {
+        "http.client.send",
         "os.fork",
         "os.posix_spawn",
         "os.system",
@@ -26,7 +29,7 @@ _OTHER_WAYS = frozenset(
     }
 )
 # How far a driver may lie within the object that `@connect` returns.
-_DEPTH = 4
+_DEPTH = 5
 
 
 class _Attempt(threading.local):
@@ -38,14 +41,17 @@ class _Attempt(threading.local):
     is_connecting = False
     #: Whether its process has a connection that outlasts a request, on which any operation may have sent something.
     has_connection = False
-    #: The package's connections of the current request.
-    sockets: tuple[weakref.ref[socket], ...] = ()
+
+    def __init__(self) -> None:
+        #: For each connection of the current request, a test of whether it is still open.
+        self.sockets: list[Callable[[], bool]] = []
 
 
 attempt = _Attempt()
-# A thread of the user's may work for any operation, and a library may keep its connection for any. So once one of them
-# connects, no refusal is certain.
+# A thread of the user's may work for any operation, also after its end. So once one connects, no refusal is certain.
 _others_connect = False
+# The same tests for the connections that have outlived their requests. Any process may use those.
+_kept: set[Callable[[], bool]] = set()
 
 
 def refusal(text: str) -> Fail:
@@ -56,46 +62,70 @@ def refusal(text: str) -> Fail:
 
 
 def begin_request() -> None:
-    kept = filter(None, (it() for it in attempt.sockets))
-    attempt.has_connection |= any(it.fileno() >= 0 for it in kept)
-    attempt.connected, attempt.is_serving = attempt.has_connection, True
-    attempt.sockets = ()
+    attempt.connected = attempt.has_connection or _keeps_connection()
+    attempt.is_serving = True
+
+
+def end_request() -> None:
+    _kept.update([is_open for is_open in attempt.sockets if is_open()])
+    attempt.sockets.clear()
+
+
+def _keeps_connection() -> bool:
+    for is_open in _kept.copy():
+        if is_open():
+            return True
+        _kept.discard(is_open)
+    return False
 
 
 def note_connected(made: socket) -> None:
-    attempt.connected = True
+    attempt.connected, weak = True, weakref.ref(made)
     if attempt.is_serving:
-        attempt.sockets += (weakref.ref(made),)
+        attempt.sockets.append(lambda: (it := weak()) is not None and it.fileno() >= 0)
+
+
+def _inode(descriptor: int) -> int | None:
+    try:
+        return os.fstat(descriptor).st_ino
+    except OSError:
+        return None
 
 
 def note_opened(connection: object) -> None:
-    attempt.has_connection = attempt.connected or _has_driver(connection, _DEPTH)
+    is_driver = _is_of_library(connection) or _has_driver(connection, _DEPTH)
+    attempt.has_connection = bool(attempt.sockets) or is_driver
+
+
+def _is_of_library(part: object) -> bool:
+    module = type(part).__module__.partition(".")[0]
+    file = getattr(sys.modules.get(module), "__file__", None) or ""
+    return module != __package__ and is_package(file)
 
 
 def _has_driver(part: object, depth: int) -> bool:
-    """A driver may connect in C, so its object counts as a connection."""
-    module = type(part).__module__.partition(".")[0]
-    if module == __package__ or isinstance(part, (type, ModuleType)):
+    """A driver may connect in C, so a library's object that can be closed counts as a connection."""
+    if _is_of_library(part):
+        return any(hasattr(type(part), it) for it in ("close", "closeall", "dispose"))
+    if depth == 0 or callable(part) or isinstance(part, ModuleType):
         return False
-    if is_package(getattr(sys.modules.get(module), "__file__", None) or ""):
-        return True
-    if isinstance(part, (tuple, list, set, frozenset)):
-        parts = list(part)
-    else:
-        members = part if isinstance(part, dict) else getattr(part, "__dict__", {})
-        parts = list(members.values())
-    return depth > 0 and any(_has_driver(it, depth - 1) for it in parts)
+    # These are the items of containers, and the attributes in slots or in a dictionary.
+    return any(_has_driver(it, depth - 1) for it in gc.get_referents(part))
 
 
 def watch_other_ways() -> None:
-    def audit(event: str, _arguments: object) -> None:
-        global _others_connect
-        if event == "http.client.send":
-            # Its connection may be older than this hook.
-            note_connecting()
-            attempt.connected = True
-        elif event in _OTHER_WAYS and not attempt.is_connecting:
-            _others_connect = attempt.connected = True
+    def audit(event: str, arguments: tuple[Any, ...]) -> None:
+        if event not in _OTHER_WAYS or attempt.is_connecting:
+            return
+        note_connecting()
+        attempt.connected = True
+        if event == "socket.connect" and attempt.is_serving:
+            # TLS moves the descriptor into another object.
+            descriptor = arguments[0].fileno()
+            inode = _inode(descriptor)
+            attempt.sockets.append(
+                lambda: inode is not None and _inode(descriptor) == inode
+            )
 
     sys.addaudithook(audit)
 
@@ -113,5 +143,5 @@ def is_certain(error: BaseException) -> bool:
         # Every way to start the processes of a pool imports this module.
         has_pool = "multiprocessing.popen_fork" in sys.modules
         is_alone = not (_others_connect or has_pool) and process == os.getpid()
-        return is_alone and not attempt.connected
+        return is_alone and not (attempt.connected or _keeps_connection())
     return isinstance(error, Fail)

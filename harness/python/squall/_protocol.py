@@ -11,7 +11,13 @@ from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
 
-from ._attempt import begin_request, is_certain, note_opened, watch_other_ways
+from ._attempt import (
+    begin_request,
+    end_request,
+    is_certain,
+    note_opened,
+    watch_other_ways,
+)
 from ._errors import (
     Fail,
     cut,
@@ -170,6 +176,7 @@ class _Process:
             begin_request()
             try:
                 answer = self.answer(request)
+                end_request()
                 if _running.op is not None and _running.op.meta:
                     answer["meta"] = {**_running.op.meta, **answer.get("meta", {})}
                 answer["process"], answer["id"] = request["process"], request["id"]

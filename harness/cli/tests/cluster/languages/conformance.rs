@@ -24,22 +24,15 @@ pub fn all(language: Language, folder: &Path) {
         .map(|(role, port)| json!({"name": role, "role": role, "address": "127.0.0.1", "ports": {"client": port}}))
         .into();
 
-    let start = || {
-        let mut client = Talk::start(&mut shell(folder, &format!("exec {}", language.client)));
-        client.tell(&json!({"type": "hello", "protocol": 1, "options": {"mode": "exact"}, "nodes": nodes}));
-        let hello = client.hear();
-        assert_eq!(hello["supports"], json!(["read", "write", "queue.dequeue", "delete"]));
-        let own = json!({"operations": ["add", "echo", "act"], "eventually": ["it settles"], "final": ["audit"], "model": true});
-        assert_eq!(hello["own"], own);
-        client.tell(&json!({"type": "from the future", "name": 1}));
-        Suite { client, port: port.clone(), processes: 0 }
-    };
-    if ["python", "javascript"].contains(&language.name) {
-        for act in ["fetch, then connect", "spawn"] {
-            start().unseen_way(act);
-        }
-    }
-    let mut suite = start();
+    let mut client = Talk::start(&mut shell(folder, &format!("exec {}", language.client)));
+    client.tell(&json!({"type": "hello", "protocol": 1, "options": {"mode": "exact"}, "nodes": nodes}));
+    let hello = client.hear();
+    assert_eq!(hello["supports"], json!(["read", "write", "queue.dequeue", "delete"]));
+    let own = json!({"operations": ["add", "echo", "act"], "eventually": ["it settles"], "final": ["audit"], "model": true});
+    assert_eq!(hello["own"], own);
+    client.tell(&json!({"type": "from the future", "name": 1}));
+
+    let mut suite = Suite { client, port, processes: 0 };
     suite.connections();
     suite.values();
     suite.outcomes();
@@ -166,25 +159,25 @@ impl Suite {
             self.open_on(node);
             assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "{node}");
         }
-        self.open_on("server");
-        assert_eq!(self.act("keep", ())["type"], "ok");
-        assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "an earlier connection is open");
-        self.open_on("server");
-        if language.name == "go" {
-            let answer = self.act("fetch, then connect", ());
+        // Java has no hook for the connections of libraries, and Go only one for HTTP.
+        let (keeping, ways) = match language.name {
+            "java" => (&["keep"][..], &[][..]),
+            "go" => (&["keep"][..], &["fetch, then connect"][..]),
+            _ => (&["keep", "keep in a library"][..], &["fetch, then connect", "spawn, then connect"][..]),
+        };
+        for act in keeping {
+            self.open_on("server");
+            assert_eq!(self.act(act, ())["type"], "ok");
+            self.open_on("server");
+            assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "{act}: any process may use it");
+            assert_eq!(self.act("let go", ())["type"], "ok");
+            assert_eq!(self.act("connect", vec!["deaf"])["type"], "fail", "{act}: it is closed");
+        }
+        for act in ways {
+            let answer = self.act(act, ());
             assert!(answer["type"] == "info" && answer["error"].to_string().contains("to deaf"), "{answer}");
         }
         assert_eq!(self.act("connect", vec!["deaf"])["type"], "fail", "other operations stay certain");
-    }
-
-    /// A library may keep its connection or its child for any process.
-    fn unseen_way(mut self, act: &str) {
-        self.open_on("server");
-        assert_eq!(self.act("connect", vec!["deaf"])["type"], "fail");
-        assert_ne!(self.act(act, ())["type"], "fail");
-        self.open_on("server");
-        assert_eq!(self.act("connect", vec!["deaf"])["type"], "info", "{act}");
-        assert_eq!(self.client.end(), Some(0));
     }
 
     /// One branch of an operation connects, and another is refused. Threads and late branches belong to no known operation, so

@@ -101,7 +101,7 @@ impl Statuses {
         if earlier.0 == ports {
             earlier.1 = Scanner::DONE;
         }
-        if latest.0 != ports && !latest.1.is_done() {
+        if latest.0 != ports && !latest.1.is_idle() {
             if scanner.is_done() {
                 return;
             }

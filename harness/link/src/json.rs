@@ -34,7 +34,7 @@ enum Member {
 }
 
 /// Reads one reply in pieces of any size. Only the object's own members count, because those further down are data. So are
-/// the objects of an array, unless it is a batch of JSON-RPC. All zero reads nothing.
+/// the objects of an array, unless it is a batch of JSON-RPC or GraphQL. Further objects may follow. All zero reads nothing.
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Scanner {
@@ -49,6 +49,7 @@ pub(crate) struct Scanner {
     is_array: bool,
     is_batch: bool,
     has_error: bool,
+    has_ended: bool,
 }
 
 impl Scanner {
@@ -68,11 +69,17 @@ impl Scanner {
             is_array: false,
             is_batch: false,
             has_error: false,
+            has_ended: false,
         }
     }
 
     pub fn is_done(&self) -> bool {
         self.place == Place::Done
+    }
+
+    /// Whether it is not within a reply, as far as it can tell.
+    pub fn is_idle(&self) -> bool {
+        self.is_done() || self.has_ended && self.place == Place::Start
     }
 
     /// Reads the next bytes, and returns whether they show that the request has failed. It is done then.
@@ -151,10 +158,10 @@ impl Scanner {
         match byte {
             b'"' => (self.place, self.length) = (Place::Text, 0),
             b'{' | b'[' => self.depth = self.depth.saturating_add(1),
-            b'}' | b']' if self.depth <= 1 => self.place = Place::Done,
+            b'}' | b']' if self.depth <= 1 => *self = Scanner { has_ended: true, ..Scanner::BODY },
             b'}' | b']' => self.depth -= 1,
             b':' if self.depth == 1 + u32::from(self.is_array) => {
-                self.is_batch |= self.word() == b"jsonrpc";
+                self.is_batch |= matches!(self.word(), b"jsonrpc" | b"errors");
                 self.place = Place::Value;
                 self.member = match self.word() {
                     b"error" | b"errors" | b"err" => Member::Error,
@@ -205,6 +212,8 @@ mod tests {
             (r#"{"jsonrpc":"2.0","id":1,"error":{"code":-32000}}"#, 1),
             (r#"[{"id":1,"result":1},{"error":{"code":-32000},"jsonrpc":"2.0"}]"#, 1),
             ("\u{feff}\n {\r\n  \"Error\": \"timeout\"\r\n}", 1),
+            (r#"[{"data":1},{"errors":[1]}]"#, 1),
+            ("{\"ok\":true}\n{\"error\":\"later\"}\n", 1),
             (r#"{"ok":false}"#, 1),
             (r#"{"status":"error"}"#, 1),
             (&late, 1),

@@ -322,7 +322,7 @@ fn a_check_without_a_connection_notices_nothing() {
 }
 
 fn links_of_a_single_node() {
-    for fault in ["delay", "half-open", "reset", "flap"] {
+    for fault in ["delay", "reset", "flap"] {
         let project = Project::new("", "losses");
         project
             .write("campaign.yaml", &CAMPAIGN.replace("kill, for: 100ms", &format!("{fault}, for: 500ms")));

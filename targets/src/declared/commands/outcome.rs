@@ -29,8 +29,8 @@ pub(super) struct Traces {
     pub stderr: Vec<u8>,
     /// The `reports` that it has written.
     pub reports: Vec<Report>,
-    /// The places of its panics that are assertions in Rust.
-    pub assertions: BTreeSet<Place>,
+    /// The assertions in Rust at which it has panicked.
+    pub assertions: BTreeMap<Place, String>,
     /// The lines of squall's reporters.
     pub reported: String,
     /// Whether there are any `reports`, new or old, and whether squall has stopped reading them.
@@ -105,7 +105,7 @@ impl Reader {
             cases.retain(|case| case.state.cause().is_none());
         }
         let is_suite = !cases.is_empty();
-        let is_cut = traces.is_cut();
+        let (is_cut, why_cut) = (traces.is_cut(), if traces.lacks_reports { REPORTS_CUT } else { CUT });
         let has_failure = cases.iter().any(|case| case.state.cause().is_some());
         if execution.ended == Ended::Passed && has_failure {
             // As after `| tee log`, or with a runner that leaves the verdict to its reader.
@@ -114,8 +114,7 @@ impl Reader {
         if execution.ended == Ended::Passed {
             let is_only_printed = is_suite && traces.reported.is_empty() && traces.reports.is_empty();
             let weight = if is_only_printed || traces.lacks_reports { Hidden::Cut } else { Hidden::Unseen };
-            let why = if traces.lacks_reports { REPORTS_CUT } else { CUT };
-            let rest = is_cut.then(|| (weight, why.to_owned()));
+            let rest = is_cut.then(|| (weight, why_cut.to_owned()));
             let worst = super::hidden::worst(&self.rules, execution, &cases);
             // An error that only gets a warning says less than that.
             execution.hidden = worst.clone().filter(|it| it.0.doubt().is_some()).or(rest).or(worst);
@@ -130,9 +129,6 @@ impl Reader {
             messages.extend(exit.is_none().then(|| "the command timed out".to_owned()));
             cases.push(Case::failed(name, messages));
         }
-        if has_failure && is_cut {
-            cases.push(Case::failed(name, vec!["the rest of its output was cut off".to_owned()]));
-        }
         let mut cases = self.clean_ups.lock().unwrap_or_else(PoisonError::into_inner).separate(cases);
         if let Some(timeline) = &mut execution.timeline {
             let mut expecting = self.expecting.lock().unwrap_or_else(PoisonError::into_inner);
@@ -145,9 +141,7 @@ impl Reader {
         }
         let mut may_have_leftovers = traces.may_have_leftovers;
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
-            if suite::has_failed_at(case, &traces.assertions) && Sign::of(case) != Sign::Outage {
-                case.is_assertion = Some(true);
-            }
+            suite::add_assertions(case, &traces.assertions);
             // What a runner prints outside its cases is no assertion of a test.
             let is_outside =
                 is_suite && !has_failure && !self.rules.has_exit_codes() && !ends_in_assertion(&stderr);
@@ -177,6 +171,12 @@ impl Reader {
             });
             may_have_leftovers |= cause == Some(Cause::Outage) && !traces.is_calm;
             (case.state, case.is_doubted) = (State::Failed(cause.unwrap_or(Cause::Unclear)), cause.is_none());
+        }
+        // No outage excuses what squall has not read.
+        let has_failed = matches!(execution.ended, Ended::Failed(_) | Ended::TimedOut);
+        if (has_failure && is_cut || has_failed && traces.lacks_reports) && !self.rules.has_exit_codes() {
+            cases.push(Case::failed(name, vec![why_cut.to_owned()]));
+            execution.how.extend((!has_failure).then(|| format!("; {why_cut}")));
         }
         execution.cases = cases;
         if has_failure {

@@ -59,8 +59,9 @@ pub fn reports_beyond_the_limit_decide_nothing() {
     let (large, wrong) =
         ("head -c 17000000 /dev/zero | tr '\\0' ' '", "echo \"<failure type='AssertionError'/>\"");
     let always = format!("[ -e new.xml ] && exit; {}", report("new", ":"));
-    // The large report is first a new one, and then an old one before a failure.
-    for failure in [report("a", large), format!("{}; exit", report("new", wrong))] {
+    let refused = format!("{}; echo connection refused; exit 1", report("a", large));
+    // The large report is first a new one, and at last an old one before a failure.
+    for failure in [report("a", large), refused, format!("{}; exit", report("new", wrong))] {
         let project = project("reports: '*.xml'", &failure);
         let suite = std::fs::read_to_string(project.path().join("suite.sh")).expect("a file");
         project.write("suite.sh", &format!("{suite}{always}"));

@@ -1,6 +1,6 @@
 //! The panics in the output of `cargo test`. It has those of passing cases only with `--show-output`, which squall's reporter adds.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::message::one_message;
 use super::{Case, Sign};
@@ -58,10 +58,18 @@ pub(super) fn panics(text: &str) -> Vec<String> {
     if messages.is_empty() { one_message(text) } else { messages }
 }
 
-/// Whether each panic that has failed a case began at one of these places.
-pub(in crate::declared::commands) fn has_failed_at(case: &Case, places: &BTreeSet<Place>) -> bool {
+/// Marks a case whose panics all began at these assertions. Their conditions join its messages, because one may be about time.
+pub(in crate::declared::commands) fn add_assertions(case: &mut Case, assertions: &BTreeMap<Place, String>) {
     let causes = causes(&case.output);
-    !causes.is_empty() && causes.iter().all(|(place, _)| place.as_ref().is_some_and(|it| places.contains(it)))
+    let found: Option<Vec<&String>> =
+        causes.iter().map(|(place, _)| assertions.get(place.as_ref()?)).collect();
+    let Some(found) = found.filter(|it| !it.is_empty() && it.len() == case.messages.len()) else { return };
+    case.is_assertion = Some(true);
+    for (message, assertion) in case.messages.iter_mut().zip(found) {
+        if !message.starts_with("assertion failed: ") {
+            *message += &format!("\n{assertion}");
+        }
+    }
 }
 
 /// What the form of a case's panic says, if its words say nothing. `unwrap` and `expect` print the error's value, and any other

@@ -109,7 +109,7 @@ const NO_ANSWER: &str = "timed out|timeouterror|timeoutexception|timeoutexpired|
     pooltimeout|read timeout|\
     readtimeout|gateway timeout|gateway time-out|deadline exceeded|deadline_exceeded|cancelledbyparent";
 /// An assertion about time may fail because a fault has delayed the answer.
-const WAITING: &str = "timeout|deadline|monotonic|time.time|function time>|date.now|elapsed|never|within|eventually|\
+const WAITING: &str = "timeout|deadline|monotonic|time.time|function time>|date.now|instant::now|elapsed|never|within|eventually|\
     waited|waiting for|in time|not ready|too long|too slow|unavailable";
 /// What a test's own words for a wrong answer often contain, and so do some harmless errors.
 const SUSPICIOUS: &str = "twice|duplicate|mismatch|wrong|inconsisten|corrupt|violat|missing|stale";

@@ -22,7 +22,7 @@ mod uncaught;
 use std::ops::Range;
 use std::time::Duration;
 
-pub(super) use cargo::{Place, has_failed_at, hides_successes, is_intended, places};
+pub(super) use cargo::{Place, add_assertions, hides_successes, is_intended, places};
 pub(super) use cause::{Cause, Rules, Sign, names_gateway_status, names_refusal};
 pub(super) use clean_ups::CleanUps;
 pub(super) use junit::{printed as printed_in_junit, read_file as read_junit};

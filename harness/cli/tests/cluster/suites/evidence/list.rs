@@ -3,7 +3,7 @@
 use std::io::{self, Read as _, Write as _};
 use std::net::TcpStream;
 use std::thread::sleep;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 fn ask(request: &str) -> io::Result<usize> {
     let (mut peer, mut reply) = (TcpStream::connect("127.0.0.1:7777")?, String::new());
@@ -43,5 +43,18 @@ fn panics() {
 
 #[test]
 fn swallows() {
-    assert!(ask(&item()).is_ok(), "the list has not grown");
+    let length = ask(&item());
+    assert!(length.is_ok(), "the list has not grown: {length:?}");
+}
+
+#[test]
+fn polls() {
+    assert!(is_kept(), "timed out waiting for the item");
+}
+
+#[test]
+fn waits() {
+    let limit = Instant::now() + Duration::from_millis(1300);
+    is_kept();
+    assert!(Instant::now() < limit, "the item is still pending");
 }

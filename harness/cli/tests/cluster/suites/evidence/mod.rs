@@ -73,6 +73,8 @@ pub fn the_source_tells_an_assertion_in_rust() {
         ("asserts", "none", 0, ""),
         ("panics", "forgets", 2, "the list has shrunk"),
         ("swallows", "none", 0, ""),
+        ("polls", "forgets", 2, "timed out waiting"),
+        ("waits", "none", 2, "still pending"),
     ] {
         std::fs::write(project.path().join("target.yaml"), target(case, bug)).unwrap();
         expect(&mut project.campaign("simulated", &format!("targets: [target.yaml]\n{KILL}")), code, &[text]);

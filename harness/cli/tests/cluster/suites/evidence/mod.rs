@@ -76,7 +76,7 @@ pub fn the_source_tells_an_assertion_in_rust() {
         ("polls", "forgets", 2, "timed out waiting"),
         ("waits", "none", 2, "still pending"),
     ] {
-        std::fs::write(project.path().join("target.yaml"), target(case, bug)).unwrap();
+        project.write("target.yaml", &target(case, bug));
         expect(&mut project.campaign("simulated", &format!("targets: [target.yaml]\n{KILL}")), code, &[text]);
     }
 }

@@ -110,14 +110,23 @@ func keepsConn() bool {
 	return false
 }
 
-// driverDepth is how far a driver may lie within a process's connection.
-const driverDepth = 6
+// driverDepth is how many structs, arrays and slices may lie around a driver.
+const driverDepth = 4
 
-// isOwn says whether a package belongs to the workload's module. A type without a name has no package.
-func isOwn(path string) bool {
-	info, ok := debug.ReadBuildInfo()
-	return path == "" || path == "main" || ok && strings.HasPrefix(path+"/", info.Main.Path+"/")
+// isOfLibrary says whether a package belongs neither to Go nor to the workload's module.
+func isOfLibrary(path string) bool {
+	if domain, _, _ := strings.Cut(path, "/"); !strings.Contains(domain, ".") {
+		return false
+	}
+	return !strings.HasPrefix(path+"/", ownModule+"/")
 }
+
+var ownModule = func() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info.Main.Path
+	}
+	return ""
+}()
 
 // isDriver says whether this is a type of a library that can be closed.
 func isDriver(kind reflect.Type) bool {
@@ -125,11 +134,7 @@ func isDriver(kind reflect.Type) bool {
 		kind = kind.Elem()
 	}
 	path := kind.PkgPath()
-	if isOwn(path) {
-		return false
-	}
-	domain, _, _ := strings.Cut(path, "/")
-	if !strings.Contains(domain, ".") && !contains([]string{"database/sql", "net", "net/rpc", "crypto/tls"}, path) {
+	if !isOfLibrary(path) && !contains([]string{"database/sql", "net", "net/rpc", "crypto/tls"}, path) {
 		return false
 	}
 	if kind.Kind() != reflect.Interface {
@@ -142,36 +147,32 @@ func isDriver(kind reflect.Type) bool {
 
 // hasDriver says whether a value holds a driver, whose connections this package does not see.
 func hasDriver(value reflect.Value, depth int) bool {
-	if !value.IsValid() || depth < 0 {
-		return false
+	for value.Kind() == reflect.Pointer || value.Kind() == reflect.Interface {
+		value = value.Elem()
 	}
-	var parts []reflect.Value
 	switch value.Kind() {
 	case reflect.Struct:
-		if !isOwn(value.Type().PkgPath()) {
-			return isDriver(value.Type())
+		if isDriver(value.Type()) {
+			return true
 		}
-		for at := 0; at < value.NumField(); at++ {
-			parts = append(parts, value.Field(at))
+		// A client of HTTP changes while other processes use it, and its requests are seen.
+		if value.Type().PkgPath() == "net/http" {
+			return false
 		}
-	case reflect.Pointer, reflect.Interface:
-		parts = append(parts, value.Elem())
+		for at := 0; at < value.NumField() && depth > 0; at++ {
+			if hasDriver(value.Field(at), depth-1) {
+				return true
+			}
+		}
 	case reflect.Slice, reflect.Array:
 		// The items are alike, and a copy does not shrink.
 		if value.Kind() == reflect.Slice {
 			value = value.Slice(0, value.Len())
 		}
-		if value.Len() > 0 {
-			parts = append(parts, value.Index(0))
-		}
+		return depth > 0 && value.Len() > 0 && hasDriver(value.Index(0), depth-1)
 	case reflect.Map, reflect.Chan:
 		// A goroutine may be writing to it.
 		return isDriver(value.Type().Elem())
-	}
-	for _, part := range parts {
-		if hasDriver(part, depth-1) {
-			return true
-		}
 	}
 	return false
 }

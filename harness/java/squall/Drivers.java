@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 /** Finds a driver in a process's connection. This package does not see what a driver sends. */
 final class Drivers {
   private static final int DEPTH = 4;
+  private static final int WIDTH = 50;
 
   /** The classes of the JDK, apart from JDBC's, that can reach the system. */
   private static final List<String> OF_NETWORK =
@@ -28,13 +29,11 @@ final class Drivers {
       return false;
     }
     String name = part.getClass().getName();
-    if (part instanceof java.sql.Wrapper || OF_NETWORK.stream().anyMatch(name::startsWith)) {
-      return true;
-    } else if (!name.startsWith("kotlin.") && !Origin.isOwnClass(name)) {
-      // A logger or a parser cannot be closed.
-      return part instanceof AutoCloseable;
-    }
-    return depth > 0 && partsOf(part).anyMatch(it -> areIn(it, depth - 1));
+    // A logger or a parser cannot be closed.
+    return part instanceof java.sql.Wrapper
+        || OF_NETWORK.stream().anyMatch(name::startsWith)
+        || part instanceof AutoCloseable && !Origin.isOwnClass(name)
+        || depth > 0 && partsOf(part).limit(WIDTH).anyMatch(it -> areIn(it, depth - 1));
   }
 
   /** Another process may be changing a collection that they share. */
@@ -46,6 +45,15 @@ final class Drivers {
     }
   }
 
+  /** A library's field may have a type of an optional dependency that is missing. */
+  private static Field[] fieldsOf(Class<?> type) {
+    try {
+      return type.getDeclaredFields();
+    } catch (LinkageError missing) {
+      return new Field[0];
+    }
+  }
+
   private static Stream<?> partsOf(Object whole) {
     if (whole instanceof Collection<?> items) {
       return copyOf(items);
@@ -54,7 +62,7 @@ final class Drivers {
     }
     var parts = new ArrayList<Object>();
     for (Class<?> type = whole.getClass(); type != null; type = type.getSuperclass()) {
-      for (Field field : type.getDeclaredFields()) {
+      for (Field field : fieldsOf(type)) {
         // The JDK's own classes are closed.
         if (!Modifier.isStatic(field.getModifiers()) && field.trySetAccessible()) {
           try {

@@ -2,6 +2,8 @@
 
 /// The longest name or value that matters.
 const WORD: usize = 7;
+/// Either `jsonrpc`, or both `data` and `errors`.
+const BATCH: u8 = 3;
 
 #[repr(u8)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,7 +49,8 @@ pub(crate) struct Scanner {
     /// 1 after a carriage return, and 2 in the line that follows it, which may have the length of a chunk.
     framing: u8,
     is_array: bool,
-    is_batch: bool,
+    /// The names that it has seen of those that make an array a batch.
+    marks: u8,
     has_error: bool,
     has_ended: bool,
 }
@@ -67,7 +70,7 @@ impl Scanner {
             length: 0,
             framing: 0,
             is_array: false,
-            is_batch: false,
+            marks: 0,
             has_error: false,
             has_ended: false,
         }
@@ -91,7 +94,7 @@ impl Scanner {
             if self.place == Place::Headers || !self.is_framing(byte) {
                 self.step(byte);
             }
-            if self.has_error && (self.is_batch || !self.is_array) {
+            if self.has_error && (self.marks == BATCH || !self.is_array) {
                 *self = Scanner::DONE;
                 return true;
             }
@@ -161,7 +164,12 @@ impl Scanner {
             b'}' | b']' if self.depth <= 1 => *self = Scanner { has_ended: true, ..Scanner::BODY },
             b'}' | b']' => self.depth -= 1,
             b':' if self.depth == 1 + u32::from(self.is_array) => {
-                self.is_batch |= matches!(self.word(), b"jsonrpc" | b"errors");
+                self.marks |= match self.word() {
+                    b"jsonrpc" => BATCH,
+                    b"data" => 1,
+                    b"errors" => 2,
+                    _ => 0,
+                };
                 self.place = Place::Value;
                 self.member = match self.word() {
                     b"error" | b"errors" | b"err" => Member::Error,
@@ -221,7 +229,8 @@ mod tests {
             (r#"{"errors":false,"error":0,"ok":true,"status":"paid","errors_seen":1}"#, 0),
             (r#"{"job":{"error":"boom"},"kind":"error"}"#, 0),
             (r#"{"text":"\"error\":1"} "error":1"#, 0),
-            (r#"[{"error":"boom"}]"#, 0),
+            (r#"[{"error":"boom","data":1}]"#, 0),
+            (r#"[{"id":1,"errors":["no name"]}]"#, 0),
         ] {
             let (body, head) =
                 (body.as_bytes(), |status| format!("HTTP/1.1 {status} -\r\nServer: x\r\n\r\n"));

@@ -7,7 +7,7 @@ import os
 import sys
 import threading
 import weakref
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from ._errors import Fail, is_package
@@ -29,7 +29,7 @@ _OTHER_WAYS = frozenset(
     }
 )
 # How far a driver may lie within the object that `@connect` returns.
-_DEPTH = 5
+_DEPTH, _WIDTH = 5, 50
 
 
 class _Attempt(threading.local):
@@ -105,12 +105,13 @@ def _is_of_library(part: object) -> bool:
 
 def _has_driver(part: object, depth: int) -> bool:
     """A driver may connect in C, so a library's object that can be closed counts as a connection."""
-    if _is_of_library(part):
-        return any(hasattr(type(part), it) for it in ("close", "closeall", "dispose"))
-    if depth == 0 or callable(part) or isinstance(part, ModuleType):
+    closes = any(hasattr(type(part), it) for it in ("close", "closeall", "dispose"))
+    if closes and _is_of_library(part):
+        return True
+    if depth == 0 or isinstance(part, (type, FunctionType, ModuleType)):
         return False
     # These are the items of containers, and the attributes in slots or in a dictionary.
-    return any(_has_driver(it, depth - 1) for it in gc.get_referents(part))
+    return any(_has_driver(it, depth - 1) for it in gc.get_referents(part)[:_WIDTH])
 
 
 def watch_other_ways() -> None:

@@ -133,9 +133,9 @@ pub fn tests() -> Vec<Test> {
             "hunts_notice_a_crash_in_an_unfinished_run",
             notices::the_time_limit_drops_no_crash_on_local,
         ),
-        clusters(
-            "hunts_move_to_local_for_an_unsupported_call",
-            notices::an_unsupported_call_in_each_run_moves_a_hunt_to_local,
+        Test::new(
+            "hunts_end_if_no_run_can_be_simulated",
+            notices::an_unsupported_call_in_each_run_ends_a_hunt,
         ),
         Test::new(
             "hunts_credit_no_check_that_could_not_connect",

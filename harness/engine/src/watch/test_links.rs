@@ -21,6 +21,8 @@ pub struct LinkReading {
     pub packets: u64,
     /// Connections of the test that were refused or reset.
     pub resets: u64,
+    /// Connections that the test's host has reset, as it does if a node answers one that is closed.
+    pub abandoned: u64,
     /// Packets that a fault has dropped or delayed.
     pub hindered: u64,
     /// The kinds of the replies of HTTP that the test has got.
@@ -69,6 +71,7 @@ impl<'a> TestLinks<'a> {
             answers: back.bytes,
             packets: sum(|it| it.delivered),
             resets: back.resets,
+            abandoned: out.resets,
             statuses: back.statuses,
             injected: self.board.map_or(0, |it| it.statuses(from, node)),
             hindered: sum(|it| it.cut + it.lost + it.silenced + it.delayed + it.corrupted + it.reset),

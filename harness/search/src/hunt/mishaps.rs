@@ -256,10 +256,12 @@ pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
     });
 }
 
-/// The notices of the runs whose programs needed a call that is not simulated.
-pub(super) fn unsimulated(report: &HuntReport) -> impl Iterator<Item = &Notice> {
+/// The number of runs whose programs needed a call that is not simulated, unless the user has accepted that.
+pub(super) fn unsimulated(report: &HuntReport) -> u64 {
     let ending = format!("/unjudged/{SIMULATION}");
-    report.notices.iter().filter(move |it| it.signature.as_ref().is_some_and(|name| name.ends_with(&ending)))
+    let is_of_call =
+        |it: &&Notice| !it.known && it.signature.as_ref().is_some_and(|name| name.ends_with(&ending));
+    report.notices.iter().filter(is_of_call).map(|it| it.runs).sum()
 }
 
 /// An error in the user's test, such as an exception.

@@ -88,7 +88,8 @@ pub use space::Fixed;
 pub use summary::HuntSummary;
 pub use tally::Tally;
 
-/// If this many first runs all break or cannot be simulated, a hunt moves from the simulation to `local`, or ends if it is there already.
+/// If this many first runs all break, a hunt moves from the simulation to `local`, or ends if it is there already.
+/// It also ends if they need calls that are not simulated. Their checks may have failed, which `local` would not repeat.
 const BROKEN_BEFORE_MOVING: u64 = 5;
 
 /// A hunt that was validated and is ready to run.
@@ -172,18 +173,12 @@ impl<'a> Hunt<'a> {
             self.fallback = None;
         }
         let mut summary = self.search(options, &known, &from, stop, observer).await?;
-        let broke = summary.problems.first().filter(|_| summary.exit == Exit::Broken);
-        let why = match mishaps::unsimulated(&summary.report).next() {
-            Some(notice) => Some(notice.text.clone()),
-            None => broke.map(|problem| format!("every simulated run broke: {}", problem.reason)),
-        };
-        if summary.tally.are_all_unusable(&summary.report)
-            && summary.tally.seeds() == summary.seeds
-            && !stop.is_stopped()
+        if summary.exit == Exit::Broken
+            && summary.tally.broke == summary.seeds
             // An earlier hunt was simulated, and only a simulation can retry what it has left open.
             && summary.report.evidence.unretried.is_empty()
-            && let Some(why) = why
-            && let Some(local) = self.on_local(why).await
+            && let Some(problem) = summary.problems.first()
+            && let Some(local) = self.on_local(format!("every simulated run broke: {}", problem.reason)).await
         {
             let (mut abandoned, _) = Record::open(Path::new(&summary.store), true)?;
             abandoned.state.superseded = true;

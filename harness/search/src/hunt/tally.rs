@@ -34,9 +34,7 @@ impl Tally {
 
     /// Whether each run has broken, or has needed a call that is not simulated.
     pub(super) fn are_all_unusable(&self, report: &HuntReport) -> bool {
-        // A run has one such notice, which may be shared with other runs.
-        let unsimulated: u64 = super::mishaps::unsimulated(report).map(|it| it.runs).sum();
-        self.seeds() > 0 && self.passed + self.failed == 0 && self.unknown <= unsimulated
+        self.passed + self.failed == 0 && self.unknown <= super::mishaps::unsimulated(report)
     }
 
     /// The exit code. Unknown verdicts matter only if no seed passed.

@@ -139,7 +139,7 @@ impl Reader {
                 cases.iter().filter(|it| expecting.contains(&it.name)).map(|it| it.span.as_ref()),
             );
         }
-        let mut may_have_leftovers = traces.may_have_leftovers;
+        let (mut may_have_leftovers, mut has_late_request) = (traces.may_have_leftovers, false);
         for case in cases.iter_mut().filter(|case| case.state.cause().is_some()) {
             suite::add_assertions(case, &traces.assertions);
             // What a runner prints outside its cases is no assertion of a test.
@@ -163,7 +163,9 @@ impl Reader {
                         || is_about_status && suite::names_refusal(case)
                         || is_only_in_words;
                     case.is_presumed_outage = cause == Some(Cause::Outage) && may_be_more && seen.has_answer;
-                    cause
+                    let is_late = cause == Some(Cause::WrongAnswer) && it.has_late_request;
+                    has_late_request |= is_late;
+                    if is_late { Some(Cause::Unclear) } else { cause }
                 }
                 // The assertion may be about a server's error.
                 None if traces.may_hide_outage && Sign::of(case) == Sign::Assertion => Some(Cause::Unclear),
@@ -171,6 +173,10 @@ impl Reader {
             });
             may_have_leftovers |= cause == Some(Cause::Outage) && !traces.is_calm;
             (case.state, case.is_doubted) = (State::Failed(cause.unwrap_or(Cause::Unclear)), cause.is_none());
+        }
+        if has_late_request {
+            execution.how +=
+                "; a request that had timed out earlier may have arrived meanwhile, and changed its data";
         }
         // No outage excuses what squall has not read.
         let has_failed = matches!(execution.ended, Ended::Failed(_) | Ended::TimedOut);

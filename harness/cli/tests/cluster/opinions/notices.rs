@@ -209,15 +209,10 @@ pub fn a_rare_unsupported_call_is_not_green() {
     assert_eq!(doubted_until_known(&project, 12, "mq_unlink"), "unjudged");
 }
 
-pub fn an_unsupported_call_in_each_run_moves_a_hunt_to_local() {
-    let project = Project::new("always-needs-more", "losses");
-    let done = project.hunt(0, "--seeds 6");
-    assert!(
-        done.stderr.contains("the simulation cannot be used") && done.stderr.contains("mq_unlink"),
-        "{}",
-        done.stderr
-    );
-    assert_eq!(done.json["passed"], 6);
+pub fn an_unsupported_call_in_each_run_ends_a_hunt() {
+    let done = Project::new("always-needs-more", "losses").hunt(2, "--seeds 12");
+    assert!(done.stderr.contains("gave up") && done.stderr.contains("mq_unlink"), "{}", done.stderr);
+    assert_eq!(done.json["seeds"], 5);
 }
 
 pub fn an_ordinary_exit_is_a_warning() {

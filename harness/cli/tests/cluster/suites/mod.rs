@@ -135,6 +135,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("the_source_tells_an_assertion_in_rust", evidence::the_source_tells_an_assertion_in_rust)
             .needs_program("rustc", "rustc")
             .nightly(),
+        with_redis(Test::new("a_late_request_convicts_nobody", evidence::a_late_request_convicts_nobody))
+            .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),
         Test::new("a_clean_up_that_meets_an_outage_hides_no_failure", evidence::a_clean_up_hides_no_failure),
         Test::new(

@@ -39,6 +39,8 @@ pub(super) struct Sample {
 pub(in crate::declared::commands) struct Failures {
     /// Those that were refused or reset.
     pub resets: u64,
+    /// Those that the test had closed when a node answered.
+    pub abandoned: u64,
     /// The kinds of [`squall_cluster::connections::Statuses`].
     pub outages: u64,
     pub errors: u64,
@@ -49,6 +51,7 @@ impl Failures {
     pub fn with(self, other: Failures, combine: fn(u64, u64) -> u64) -> Failures {
         Failures {
             resets: combine(self.resets, other.resets),
+            abandoned: combine(self.abandoned, other.abandoned),
             outages: combine(self.outages, other.outages),
             errors: combine(self.errors, other.errors),
         }
@@ -71,6 +74,8 @@ pub(in crate::declared::commands) struct Timeline {
     pub(super) calm_errors: Vec<Range<Duration>>,
     /// Whether a connection to a running node was reset while in use, perhaps between a request and its reply.
     pub may_lack_reply: bool,
+    /// Whether a node has answered a connection that an earlier execution gave up. TCP may have delivered its request only now.
+    pub has_late_request: bool,
     /// When it has first got a reply whose status is not seen since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
 }

@@ -108,7 +108,8 @@ impl<'a> Watcher<'a> {
             self.requests += requests;
             let (now, then) = (new.statuses, old.statuses);
             let (outages, errors) = (now.outages - then.outages, now.errors - then.errors);
-            let failures = Failures { resets: new.resets - old.resets, outages, errors };
+            let (resets, abandoned) = (new.resets - old.resets, new.abandoned - old.abandoned);
+            let failures = Failures { resets, abandoned, outages, errors };
             self.timeline.failures = self.timeline.failures.with(failures, u64::saturating_add);
             let (outages, errors) = (outages > 0, errors > 0);
             let has_server_error = (outages || errors) && self.on.was_harmed();
@@ -165,6 +166,8 @@ impl<'a> Watcher<'a> {
     pub async fn finish(mut self, disturbance: &Disturbance) -> Result<Timeline, Error> {
         self.look();
         self.timeline.compare_errors(self.usual);
+        let is_unusual = self.timeline.failures.abandoned > 0 && self.usual.abandoned == 0;
+        self.timeline.has_late_request = is_unusual && self.on.was_harmed() && !self.timeline.is_harmed();
         if disturbance.has_begun() {
             self.links.disturb(&[]).await?;
         }

@@ -81,6 +81,15 @@ pub fn the_source_tells_an_assertion_in_rust() {
     }
 }
 
+pub fn a_late_request_convicts_nobody() {
+    let target = format!(
+        "name: t\nroles: {{db: redis}}\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.CountsInRedis], pause: 100ms}}"
+    );
+    let project = Project::new(&[("target.yaml", &target), ("test_list.py", include_str!("test_list.py"))]);
+    let keys = "targets: [target.yaml]\ntime_limit: 9s\nschedule: {at: 400ms, for: 3500ms, fault: partition}";
+    expect(&mut project.campaign("simulated", keys), 2, &["had timed out earlier"]);
+}
+
 pub fn lost_data_never_passes() {
     run(
         "simulated",

@@ -132,6 +132,19 @@ class Hangs(unittest.TestCase):
         time.sleep(0 if ask("?") else 99)
 
 
+class CountsInRedis(unittest.TestCase):
+    """It gives a request up in a partition, and TCP delivers that during a later execution."""
+
+    def test_counts(self):
+        with socket.create_connection(("db", 6379), 1) as peer:
+            peer.sendall(b"DEL visits\r\n")
+            peer.recv(99)
+            for count in range(1, 101):
+                peer.sendall(b"INCR visits\r\n")
+                self.assertEqual(int(peer.recv(99)[1:]), count)
+                time.sleep(0.01)
+
+
 class StartsSlowly(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

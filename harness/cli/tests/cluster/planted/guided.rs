@@ -62,7 +62,8 @@ pub fn replies_come_late() {
     let planted = Planted::new("late-reply-repeated");
     let description = std::fs::read_to_string(planted.path("target.yaml")).expect("the description");
     // These faults would make replies late too, by chance.
-    let description = description + "vary: {leave_out: [kill, pause, slow-disk]}\n";
+    let description =
+        description + "vary: {leave_out: [kill, pause, slow-disk, half-open, partition, reset]}\n";
     std::fs::write(planted.path("target.yaml"), description).expect("a description");
     let summary = hunt(&planted, "--seeds 10");
     let choices = &summary["findings"][0]["choices"];

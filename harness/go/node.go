@@ -81,7 +81,7 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	if connected.Load() {
 		return nil, err
 	}
-	return nil, &FailError{Err: refusal{err}, Closed: true}
+	return nil, &FailError{Err: refusal{err, n.Bind != ""}, Closed: true}
 }
 
 // A Response is the answer to [Node.HTTP].

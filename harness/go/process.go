@@ -113,10 +113,10 @@ func (p *process[C]) answer(r request) {
 	running := &call{}
 	running.connected.Store(p.isConnected || keepsConn())
 	err := p.perform(running.watch(context.WithValue(p.ctx, callKey{}, running)), r, answer)
+	hasConnected := running.keep()
 	if r.Type == "open" {
-		p.isConnected = hasDriver(reflect.ValueOf(p.conn), driverDepth)
+		p.isConnected = hasConnected || hasDriver(reflect.ValueOf(p.conn), driverDepth)
 	}
-	p.isConnected = running.keep() && r.Type == "open" || p.isConnected
 	if r.Type == "invoke" {
 		err = running.end(err)
 		noteOwnError(err, r, answer)
@@ -126,6 +126,9 @@ func (p *process[C]) answer(r request) {
 		answer["type"], answer["error"] = Unknown, describe(err)
 		if fail := asFail(err); fail != nil || r.Type == "open" || r.Type == "setup" {
 			answer["type"], answer["closed"] = Failed, fail != nil && fail.Closed
+		}
+		if refused, _ := asRefusal(err); refused.isBound {
+			answer["refused"] = true
 		}
 	}
 	send(answer)

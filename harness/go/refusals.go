@@ -21,16 +21,25 @@ const stopped = 2 * time.Second
 var othersConnect atomic.Bool
 
 // A refusal is the error of a connection that could not be made.
-type refusal struct{ error }
+type refusal struct {
+	error
+	// isBound says that squall can check it against the traffic from other addresses than Bind.
+	isBound bool
+}
 
 func (e refusal) Unwrap() error { return e.error }
 
-func isRefusal(err error) bool {
+func asRefusal(err error) (refusal, bool) {
 	fail := asFail(err)
 	if fail == nil {
-		return false
+		return refusal{}, false
 	}
-	_, is := fail.Err.(refusal)
+	refused, is := fail.Err.(refusal)
+	return refused, is
+}
+
+func isRefusal(err error) bool {
+	_, is := asRefusal(err)
 	return is
 }
 

@@ -21,17 +21,29 @@ const { SPAWNS, announceSpawns } = require("./spawns.js");
 /** @type {AsyncLocalStorage<Context>} */
 const context = new AsyncLocalStorage();
 
-/** @type {WeakSet<Error>} */
-const refusals = new WeakSet();
+/**
+ * For each refusal, whether its connection was from the address `bind`.
+ * @type {WeakMap<Error, boolean>}
+ */
+const refusals = new WeakMap();
 
 /**
  * The error of a connection that could not be made.
  * @param {string} text
+ * @param {boolean} isBound
  */
-function refusal(text) {
+function refusal(text, isBound) {
   const error = new Fail(text, { closed: true });
-  refusals.add(error);
+  refusals.set(error, isBound);
   return error;
+}
+
+/**
+ * Whether squall can check this error against the traffic from other addresses than `bind`.
+ * @param {unknown} error
+ */
+function isBoundRefusal(error) {
+  return error instanceof Fail && refusals.get(error) === true;
 }
 
 /** The branches of a refused operation cannot connect for so long. Timers that it has begun must not be stopped for good. */
@@ -127,6 +139,7 @@ function watchOtherWays() {
 
 module.exports = {
   context,
+  isBoundRefusal,
   keep,
   keepsConnection,
   mayConnect,

@@ -38,6 +38,7 @@ class Node {
     if (!mayConnect(attempt))
       throw refusal(
         `no connection to ${this.name}: the operation has failed already`,
+        Boolean(this.bind),
       );
     const socket = ownConnection(() =>
       net.connect({
@@ -56,7 +57,9 @@ class Node {
       await once(socket, "connect");
     } catch (cause) {
       const text = `no connection to ${this.name}: ${describe(cause)}`;
-      throw attempt?.connected ? new Info(text) : refusal(text);
+      throw attempt?.connected
+        ? new Info(text)
+        : refusal(text, Boolean(this.bind));
     } finally {
       clearTimeout(timer);
       if (attempt) attempt.pending--;

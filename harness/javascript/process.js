@@ -4,7 +4,13 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
-const { context, keep, keepsConnection, settle } = require("./context.js");
+const {
+  context,
+  isBoundRefusal,
+  keep,
+  keepsConnection,
+  settle,
+} = require("./context.js");
 const {
   Fail,
   cut,
@@ -103,6 +109,7 @@ class Process {
         type: hasFailed ? "fail" : "info",
         error: describe(error),
         closed,
+        ...(hasFailed && isBoundRefusal(error) ? { refused: true } : {}),
       };
     }
     running.isOver = true;

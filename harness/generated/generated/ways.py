@@ -141,6 +141,8 @@ def add_client(dice: Dice, project: Project, is_own: bool) -> None:
         settings["notifies"] = dice.one_in("notifies", 4) and "yes"
         if settings["notifies"] and package == "python":
             settings["in-turn"] = dice.one_in("in-turn", 2) and "yes"
+        if settings.get("in-turn"):
+            settings["native"] = dice.one_in("native", 2) and "yes"
     client = project.top["client"] = {}
     if package == "none":
         client["command"] = outside("client", **settings)

@@ -93,6 +93,10 @@ final class ClientProcess<C> {
       boolean hasFailed = type.equals("invoke") ? call.isCertain(error) : error instanceof Fail;
       boolean isCertain = hasFailed || type.equals("open") || type.equals("setup");
       boolean closed = hasFailed && error instanceof Fail fail && fail.closed;
+      if (hasFailed && error instanceof Fail fail && fail.isBound) {
+        return Map.of(
+            "type", "fail", "error", Errors.describe(error), "closed", closed, "refused", true);
+      }
       return Map.of(
           "type", isCertain ? "fail" : "info", "error", Errors.describe(error), "closed", closed);
     }

@@ -9,6 +9,9 @@ public final class Fail extends RuntimeException {
   /** Whether it only says that one connection could not be made. */
   boolean isRefusal;
 
+  /** Whether squall can check that against the traffic from other addresses than {@code bind}. */
+  boolean isBound;
+
   public Fail(String message) {
     this(message, false);
   }
@@ -19,9 +22,10 @@ public final class Fail extends RuntimeException {
     this.closed = closed;
   }
 
-  static Fail refusal(String message) {
+  static Fail refusal(String message, boolean isBound) {
     var fail = new Fail(message, true);
     fail.isRefusal = true;
+    fail.isBound = isBound;
     return fail;
   }
 }

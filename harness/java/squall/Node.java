@@ -97,7 +97,7 @@ public final class Node {
     } catch (IOException error) {
       socket.close();
       String text = "no connection to " + name() + ": " + error.getMessage();
-      throw call.mayHaveSent() ? new Info(text) : Fail.refusal(text);
+      throw call.mayHaveSent() ? new Info(text) : Fail.refusal(text, !bind().isEmpty());
     }
     call.connected = true;
     call.sockets.add(socket);

@@ -54,11 +54,16 @@ _others_connect = False
 _kept: set[Callable[[], bool]] = set()
 
 
-def refusal(text: str) -> Fail:
+def refusal(text: str, *, is_bound: bool) -> Fail:
     """The error of a connection that could not be made. It names its process, which may be one of several in a pool."""
     error = Fail(text, closed=True)
-    vars(error)["_refused_in"] = os.getpid()
+    vars(error).update(_refused_in=os.getpid(), _is_bound=is_bound)
     return error
+
+
+def is_bound_refusal(error: Fail) -> bool:
+    """Whether squall can check it against the traffic from other addresses than `bind`."""
+    return bool(vars(error).get("_is_bound"))
 
 
 def begin_request() -> None:

@@ -14,6 +14,7 @@ from typing import Any
 from ._attempt import (
     begin_request,
     end_request,
+    is_bound_refusal,
     is_certain,
     note_opened,
     watch_other_ways,
@@ -198,7 +199,8 @@ class _Process:
                 raise
             if request["type"] == "invoke" and not is_certain(error):
                 return {"type": "info", "error": describe(error)}
-            return {"type": "fail", "error": describe(error), "closed": error.closed}
+            answer = {"type": "fail", "error": describe(error), "closed": error.closed}
+            return {**answer, "refused": True} if is_bound_refusal(error) else answer
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):
                 raise

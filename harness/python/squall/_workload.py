@@ -59,7 +59,7 @@ class Node:
             text = f"no connection to {self.name}: {error}"
             if attempt.connected:
                 raise Info(text) from error
-            raise refusal(text) from error
+            raise refusal(text, is_bound=bool(source)) from error
         finally:
             attempt.is_connecting = False
         note_connected(made)

@@ -9,12 +9,12 @@ use squall_cluster::Node;
 use squall_engine::described::UNTESTED;
 use squall_engine::protocol::Via;
 use squall_engine::recorder::Recorder;
-use squall_engine::{Error, Stop};
+use squall_engine::{Deployment, Error, Stop};
 use squall_history::{Entry, Note};
 use tokio::sync::Mutex;
 
 use super::properties::Properties;
-use crate::external::{ExternalClient, Greeting, Host, Open, Program, Spec, Trouble};
+use crate::external::{ExternalClient, Greeting, Host, Open, Program, Spec, Trouble, UnboundTraffic};
 
 /// A program that dies this often without ever having answered an operation cannot work.
 const DEATHS_MAX: u32 = 5;
@@ -42,6 +42,7 @@ pub(super) struct Clients {
     pub per_process: bool,
     pub supports: Vec<String>,
     pub properties: Arc<Properties>,
+    unbound: Arc<UnboundTraffic>,
     programs: Mutex<HashMap<usize, Place>>,
     trouble: Arc<std::sync::Mutex<Option<String>>>,
     told: AtomicU32,
@@ -52,11 +53,11 @@ pub(super) struct Clients {
 impl Clients {
     pub fn new(
         host: Arc<dyn Node>,
-        recorder: Recorder,
-        stop: Stop,
+        deployment: &Arc<Deployment>,
         per_process: bool,
         supports: Vec<String>,
     ) -> Self {
+        let (recorder, stop) = (deployment.recorder.clone(), deployment.stop.clone());
         Clients {
             properties: Arc::new(Properties::new(recorder.clone())),
             host,
@@ -64,6 +65,7 @@ impl Clients {
             stop,
             per_process,
             supports,
+            unbound: Arc::new(UnboundTraffic::new(Arc::downgrade(deployment))),
             programs: Mutex::default(),
             trouble: Arc::default(),
             told: AtomicU32::new(0),
@@ -95,7 +97,7 @@ impl Clients {
             port,
             bind: via.net.address(via.slot, me.address).map(|a| a.to_string()),
         };
-        ExternalClient::open(program, &open, self.per_process).await
+        Ok(ExternalClient::open(program, &open, self.per_process).await?.beside(self.unbound.clone()))
     }
 
     /// A running program for requests that belong to no process. `first` is the name of the first node.

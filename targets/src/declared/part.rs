@@ -321,10 +321,7 @@ impl Part {
             .client_host
             .clone()
             .ok_or_else(|| Error::Config("this provider cannot run client programs".into()))?;
-        self.clients.get_or_init(|| {
-            let (recorder, stop) = (deployment.recorder.clone(), deployment.stop.clone());
-            Clients::new(host, recorder, stop, d.client.per_process, d.supports.clone())
-        });
+        self.clients.get_or_init(|| Clients::new(host, deployment, d.client.per_process, d.supports.clone()));
         Ok(())
     }
 

@@ -8,6 +8,7 @@ use squall_engine::{Completion, Error, Operation, Outcome};
 
 use super::message::{Open, Question};
 use super::program::{Program, Reply};
+use super::unbound::UnboundTraffic;
 
 /// One process's handle to a possibly shared client program.
 #[derive(Debug)]
@@ -16,13 +17,15 @@ pub struct ExternalClient {
     process: u64,
     usable: bool,
     owns: bool,
+    unbound: Option<Arc<UnboundTraffic>>,
 }
 
 impl ExternalClient {
     /// Opens a process. With `owns` the program is the process's own, and ends with it.
     pub async fn open(program: Arc<Program>, open: &Open, owns: bool) -> Result<Self, Error> {
         // Create the client first, so that its `Drop` closes the process if this future is cancelled.
-        let client = ExternalClient { process: program.process(), program, usable: true, owns };
+        let client =
+            ExternalClient { process: program.process(), program, usable: true, owns, unbound: None };
         match client.program.ask(client.process, &Question::Open(open)).await {
             Reply::Ok(..) => Ok(client),
             Reply::Fail(meta, _) | Reply::Info(meta) => {
@@ -31,6 +34,12 @@ impl ExternalClient {
             }
             Reply::Lost(why) | Reply::Unsent(why) => Err(Error::Target(why)),
         }
+    }
+
+    /// Lets this traffic decide whether a refusal is certain.
+    pub(crate) fn beside(mut self, unbound: Arc<UnboundTraffic>) -> Self {
+        self.unbound = Some(unbound);
+        self
     }
 
     /// Sends another request for this process.
@@ -53,12 +62,17 @@ impl Client for ExternalClient {
     }
 
     async fn invoke(&mut self, op: &Operation) -> Completion {
+        let unbound = self.unbound.as_ref().filter(|_| !op.read_only).map(|it| (it, it.mark()));
         match self.program.ask(self.process, &Question::Invoke(op)).await {
             Reply::Ok(value, meta) => {
                 Completion { outcome: Outcome::Ok(value.unwrap_or_else(|| op.value.clone())), meta }
             }
-            Reply::Fail(meta, closed) => {
-                self.usable = !closed;
+            Reply::Fail(mut meta, failure) => {
+                self.usable = !failure.closed;
+                if failure.refused && unbound.is_some_and(|(it, mark)| it.has_passed_since(mark)) {
+                    meta.row = Some("refused-beside-other-traffic".into());
+                    return Completion { outcome: Outcome::Info, meta: Some(meta) };
+                }
                 Completion { outcome: Outcome::Fail, meta: Some(meta) }
             }
             // An indeterminate read changed nothing, so it counts as failed. Discard the connection, because

@@ -62,6 +62,8 @@ pub(super) struct Answer {
     #[serde(default)]
     pub closed: bool,
     #[serde(default)]
+    pub refused: bool,
+    #[serde(default)]
     pub meta: Option<Box<Meta>>,
     #[serde(default)]
     pub protocol: Option<u32>,

@@ -16,6 +16,7 @@ mod log;
 mod message;
 mod packages;
 mod program;
+mod unbound;
 
 pub use client::ExternalClient;
 pub(crate) use host::temporary_paths;
@@ -26,6 +27,7 @@ pub use message::{Hello, NodeHello, Open};
 pub use packages::{package_for, write_project};
 pub(crate) use program::{Greeting, Reply, Report};
 pub use program::{Program, Trouble};
+pub(crate) use unbound::UnboundTraffic;
 
 /// The version of the protocol that is spoken here.
 pub const PROTOCOL: u32 = 1;

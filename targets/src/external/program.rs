@@ -50,13 +50,22 @@ impl Trouble {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Reply {
     Ok(Option<Value>, Option<Box<Meta>>),
-    /// A definite failure. The flag is true if the process's connection is no longer usable.
-    Fail(Box<Meta>, bool),
+    /// A definite failure.
+    Fail(Box<Meta>, Failure),
     Info(Box<Meta>),
     /// No response arrived, and none will.
     Lost(String),
     /// The question was not sent, so certainly nothing happened.
     Unsent(String),
+}
+
+/// What a `fail` says beside its error.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Failure {
+    /// Whether the process's connection is no longer usable.
+    pub closed: bool,
+    /// Whether the client only knows that its connections from `bind` were not made.
+    pub refused: bool,
 }
 
 /// A running client program.
@@ -478,8 +487,8 @@ fn take(shared: &Shared, line: &[u8], listener: &Listener) -> Result<(), String>
     let reply = match answer.kind {
         Kind::Ok => Reply::Ok(answer.value, answer.meta),
         Kind::Fail => {
-            let closed = answer.closed;
-            Reply::Fail(noted(answer), closed)
+            let failure = Failure { closed: answer.closed, refused: answer.refused };
+            Reply::Fail(noted(answer), failure)
         }
         Kind::Info | Kind::Hello | Kind::Assert | Kind::Error => Reply::Info(noted(answer)),
     };

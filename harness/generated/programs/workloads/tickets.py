@@ -1,9 +1,12 @@
 """Books tickets and audits them. Arguments are NAME=VALUE; `careless` names a mistake of the test's author."""
 
 import asyncio
+import ctypes
 import itertools
 import json
 import os
+import socket
+import struct
 import sys
 import threading
 import time
@@ -22,10 +25,23 @@ POOL = ThreadPoolExecutor(1)
 TASKS: list[asyncio.Task[None]] = []
 
 
+def connect_natively(node: squall.Node) -> socket.socket:
+    """Connects as a driver in C does, which the package does not see. An error shows at the first request."""
+    family = socket.AF_INET6 if ":" in node.host else socket.AF_INET
+    layout = "!H4x16s4x" if ":" in node.host else "!H4s8x"
+    host = socket.inet_pton(family, node.host)
+    address = struct.pack("=H", family) + struct.pack(layout, node.port, host)
+    made = socket.socket(family)
+    made.settimeout(2)
+    ctypes.CDLL(None).connect(made.fileno(), address, len(address))
+    return made
+
+
 class Shop:
     def __init__(self, node: squall.Node) -> None:
-        self.role = node.role
-        self.socket = node.socket()
+        self.role, self.bind = node.role, node.bind
+        is_native = SETTINGS.get("native") == "yes"
+        self.socket = connect_natively(node) if is_native else node.socket()
         self.replies = self.socket.makefile()
 
     def ask(self, on: str, f: str, key: int = 0, value: Any = None) -> Any:
@@ -52,7 +68,10 @@ def book(shop: Shop, op: squall.Op) -> None:
         raise squall.Fail(f"seat {op.value} is taken")
     shop.ask("set", "add", value=op.value)
     if SETTINGS.get("in-turn") == "yes":
-        for peer in squall.nodes(shop.role):
+        # The first connection may be refused, so the peers take turns.
+        peers = squall.nodes(shop.role)
+        for peer in peers[op.value % len(peers) :] + peers:
+            peer.bind = shop.bind
             peer.socket().close()
     elif SETTINGS.get("notifies") == "yes":
         # The ticket is booked, even if one of these connections is refused.

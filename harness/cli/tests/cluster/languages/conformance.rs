@@ -32,7 +32,7 @@ pub fn all(language: Language, folder: &Path) {
     assert_eq!(hello["own"], own);
     client.tell(&json!({"type": "from the future", "name": 1}));
 
-    let mut suite = Suite { client, port, processes: 0 };
+    let mut suite = Suite { client, port, deaf: ports[1].clone(), processes: 0 };
     suite.connections();
     suite.values();
     suite.outcomes();
@@ -50,6 +50,8 @@ pub fn all(language: Language, folder: &Path) {
 struct Suite {
     client: Talk,
     port: Json,
+    /// The port that refuses connections.
+    deaf: Json,
     processes: u64,
 }
 
@@ -128,8 +130,13 @@ impl Suite {
     }
 
     fn network(&mut self) {
-        let refused = self.act("connect", vec!["deaf"]);
-        assert_eq!(json!([refused["type"], refused["closed"]]), json!(["fail", true]));
+        // Only a refusal from `bind` can be checked against the traffic from other addresses.
+        let told = |answer: Json| json!([answer["type"], answer["closed"], answer["refused"]]);
+        self.processes += 1;
+        self.ask(json!({"type": "open", "node": "deaf", "host": "127.0.0.1", "port": self.deaf, "bind": "127.0.0.1"}));
+        assert_eq!(told(self.act("http", "/200")), json!(["fail", true, true]));
+        self.open_on("server");
+        assert_eq!(told(self.act("connect", vec!["deaf"])), json!(["fail", true, null]));
         assert_eq!(self.act("connect to all", vec!["deaf", "deaf"])["type"], "fail");
         assert_eq!(
             self.act("connect", vec!["server", "deaf"])["type"],

@@ -108,6 +108,20 @@ def answer_the_suite_with_404(dice: Dice, project: Project) -> None:
     project.campaign["schedule"] = [{"at": "500ms", "for": "3s", "fault": fault}]
 
 
+def delay_an_order_of_the_suite(dice: Dice, project: Project) -> None:
+    project.top["test"].setdefault("env", {})["COUNTS"] = "yes"
+    fault = {"partition": {"between": ["clients", "app"]}}
+    step = {"at": "400ms", "for": "3500ms", "fault": fault}
+    project.campaign |= {"time_limit": "9s", "schedule": [step]}
+
+
+def kill_the_session_of_the_suite(dice: Dice, project: Project) -> None:
+    project.top["test"].setdefault("env", {})["SESSION"] = "yes"
+    kill = {"for": "300ms", "fault": "kill", "on": "app"}
+    steps = [{"at": at, **kill} for at in ("700ms", "3600ms", "6500ms")]
+    project.campaign |= {"time_limit": "9s", "schedule": steps}
+
+
 def campaign(dice: Dice) -> Map:
     fault = {dice["fault"].partition("/")[0]: FAULTS[dice["fault"]]}
     steps: list[Map] = [{"at": "500ms", "for": "3s", "fault": fault}]

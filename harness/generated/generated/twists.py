@@ -1138,6 +1138,26 @@ TWISTS: dict[str, Twist] = {
         is_innocent=True,
         weight=1,
     ),
+    "suite-gets-compressed-errors": Twist(
+        SUITE,
+        {"bug": "compresses-errors-in-json"},
+        named="around outages",
+        is_innocent=True,
+        weight=1,
+    ),
+    "suite-closes-a-dead-session": Twist(
+        {**SUITE, "trial": "campaign"},
+        {"bug": "lists-orders-from-memory"},
+        prepare=services.kill_the_session_of_the_suite,
+        weight=1,
+    ),
+    "suite-counts-a-late-request": Twist(
+        {**SUITE, "trial": "campaign"},
+        change=services.delay_an_order_of_the_suite,
+        named="which is no violation",
+        is_innocent=True,
+        weight=1,
+    ),
     "suite-raises-for-an-answer-in-json": Twist(
         {**SUITE, "trial": "campaign"},
         {"bug": "denies-its-books-in-json"},

@@ -1,6 +1,6 @@
 //! Recognizes the replies of HTTP/1 by the first bytes of a segment, so that a server's outage is seen even if a test does not print it.
 
-use crate::json::Scanner;
+use crate::json::{Found, Scanner};
 
 /// So many bytes of a segment have its status.
 pub const HEAD: usize = 12;
@@ -18,7 +18,7 @@ pub struct Statuses {
     pub in_json: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
-    /// Signs that statuses go uncounted: handshakes of TLS, apart from those of a database, and [errors in HTTP/2](crate::http2).
+    /// Signs that statuses go uncounted: handshakes of TLS, apart from those of a database, compressed JSON, and [errors in HTTP/2](crate::http2).
     pub hidden: u64,
     /// The ports of the last outage, whose body may come in further segments.
     ports: [u16; 2],
@@ -88,7 +88,9 @@ impl Statuses {
                 self.others += u64::from(ports != self.ports);
                 // Other protocols send JSON too. Binary data must not displace a reply that is being read.
                 let mut body = Scanner::BODY;
-                if ports != self.explained && !self.wants_data(ports) && (body.read(head) || !body.is_done())
+                if ports != self.explained
+                    && !self.wants_data(ports)
+                    && (body.read(head).is_some() || !body.is_done())
                 {
                     self.scan(ports, Scanner::BODY);
                 }
@@ -118,8 +120,11 @@ impl Statuses {
     /// Reads the segment that was added last from its first byte on, whole or in pieces.
     pub fn add_data(&mut self, ports: [u16; 2], bytes: &[u8]) {
         for (_, scanner) in self.bodies.iter_mut().filter(|(of, _)| *of == ports) {
-            let count = u64::from(scanner.read(bytes));
-            (self.errors, self.in_json) = (self.errors + count, self.in_json + count);
+            match scanner.read(bytes) {
+                Some(Found::Error) => (self.errors, self.in_json) = (self.errors + 1, self.in_json + 1),
+                Some(Found::Unreadable) => self.hidden += 1,
+                None => {}
+            }
         }
     }
 }

@@ -4,6 +4,16 @@
 const WORD: usize = 7;
 /// Either `jsonrpc`, or both `data` and `errors`.
 const BATCH: u8 = 3;
+/// The headers have both `json` and a `Content-Encoding`.
+const COMPRESSED_JSON: u8 = 3;
+
+/// What ends the reading of a reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Found {
+    Error,
+    /// JSON that is compressed, and so may have an error.
+    Unreadable,
+}
 
 #[repr(u8)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -40,16 +50,17 @@ enum Member {
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Scanner {
+    /// In the headers, this is the length of the line so far.
     depth: u32,
     place: Place,
     member: Member,
-    /// The start of the last string in lower case, and its length. In the headers, that counts the line ends in a row.
+    /// The start of the last string in lower case, and its length. In the headers, these are the last characters, and the line ends in a row.
     word: [u8; WORD],
     length: u8,
     /// 1 after a carriage return, and 2 in the line that follows it, which may have the length of a chunk.
     framing: u8,
     is_array: bool,
-    /// The names that it has seen of those that make an array a batch.
+    /// The names that it has seen of those that make an array a batch, or of the signs of compressed JSON.
     marks: u8,
     has_error: bool,
     has_ended: bool,
@@ -85,8 +96,8 @@ impl Scanner {
         self.is_done() || self.has_ended && self.place == Place::Start
     }
 
-    /// Reads the next bytes, and returns whether they show that the request has failed. It is done then.
-    pub fn read(&mut self, bytes: &[u8]) -> bool {
+    /// Reads the next bytes, and returns what they show. It is done then.
+    pub fn read(&mut self, bytes: &[u8]) -> Option<Found> {
         for &byte in bytes {
             if self.is_done() {
                 break;
@@ -96,10 +107,14 @@ impl Scanner {
             }
             if self.has_error && (self.marks == BATCH || !self.is_array) {
                 *self = Scanner::DONE;
-                return true;
+                return Some(Found::Error);
+            }
+            if self.place == Place::Headers && self.marks == COMPRESSED_JSON {
+                *self = Scanner::DONE;
+                return Some(Found::Unreadable);
             }
         }
-        false
+        None
     }
 
     /// A chunk may end anywhere. No string has a line end, so the lines between chunks cannot be mistaken for one's text.
@@ -119,7 +134,7 @@ impl Scanner {
         match (self.place, byte) {
             (Place::Done, _) | (Place::Headers, b'\r') => {}
             (Place::Headers, b'\n') if self.length == 1 => *self = Scanner::BODY,
-            (Place::Headers, _) => self.length = u8::from(byte == b'\n'),
+            (Place::Headers, _) => self.header(byte),
             (Place::Text, b'"') => {
                 self.has_error |=
                     core::mem::take(&mut self.member) == Member::Status && self.word() == b"error";
@@ -151,6 +166,15 @@ impl Scanner {
                 self.punctuation(byte);
             }
         }
+    }
+
+    fn header(&mut self, byte: u8) {
+        let [_, a, b, c, d, e, f] = self.word;
+        self.word = [a, b, c, d, e, f, byte.to_ascii_lowercase()];
+        self.length = u8::from(byte == b'\n');
+        self.depth = if byte == b'\n' { 0 } else { self.depth.saturating_add(1) };
+        let is_encoding = self.depth as usize == "content-encoding:".len() && self.word == *b"coding:";
+        self.marks |= u8::from(self.word.ends_with(b"json")) | u8::from(is_encoding) << 1;
     }
 
     fn word(&self) -> &[u8] {
@@ -209,6 +233,25 @@ mod tests {
             seen.add_data([80, port], segment);
         }
         seen.in_json
+    }
+
+    #[test]
+    fn only_compressed_json_is_hidden() {
+        for (headers, expected) in [
+            ("Content-Type: application/json\r\nContent-Encoding: gzip", 1),
+            ("content-encoding: br\r\ncontent-type: application/graphql-response+JSON", 1),
+            ("Content-Type: text/html\r\nContent-Encoding: gzip", 0),
+            ("Content-Type: application/json\r\nTransfer-Encoding: chunked\r\nVary: Content-Encoding", 0),
+        ] {
+            let reply = format!("HTTP/1.1 200 OK\r\n{headers}\r\n\r\nContent-Encoding: json");
+            for (first, second) in (crate::http::HEAD..reply.len()).map(|at| reply.as_bytes().split_at(at)) {
+                let mut seen = Statuses::NONE;
+                seen.add([80, 1], &first[..crate::http::HEAD]);
+                seen.add_data([80, 1], first);
+                seen.add_data([80, 1], second);
+                assert_eq!(seen.hidden, expected, "{headers}");
+            }
+        }
     }
 
     #[test]

@@ -33,7 +33,15 @@ const GATE: [(&str, &str, &str); 7] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 196] = [
+const NIGHTLY: [(&str, &str, &str); 200] = [
+    ("dead_session", "1-2", "twist=suite-closes-a-dead-session provider=local"),
+    (
+        "refusal_after_a_native_driver",
+        "1-2",
+        "twist=loses way=own package=python notifies=yes in-turn=yes native=yes apps=3 trial=run",
+    ),
+    ("compressed_errors_in_json", "1-2", "twist=suite-gets-compressed-errors"),
+    ("late_request", "1-2", "twist=suite-counts-a-late-request"),
     ("answer_in_json", "1-2", "twist=suite-raises-for-an-answer-in-json"),
     ("message_of_an_assertion_in_rust", "1", "twist=loses report=cargo way=commands messages=yes trial=run"),
     ("coloured_states", "1-2", "twist=two-leaders state=console colours=yes"),

@@ -2,6 +2,7 @@
 
 import datetime
 import functools
+import gzip
 import http.client
 import itertools
 import os
@@ -22,6 +23,7 @@ BUG, IS_API, PEM = SETTINGS.get("bug"), sys.argv[1] == "api", HERE / "api.pem"
 RECEIPT = b"receipt " * 500
 lock = threading.Lock()
 failed_pages: set[str] = set()
+known_orders: list[bytes] = []
 views = itertools.count()
 has_failed = threading.Event()
 look_up = functools.lru_cache(int(BUG == "keeps-an-address"))(socket.gethostbyname)
@@ -73,6 +75,10 @@ def order(path: str, _key: str) -> tuple[int, bytes]:
     if BUG == "denies-its-books-in-json" and path == "/books" and has_failed.is_set():
         has_failed.clear()
         return 200, b'{"errors": [{"message": "no such books"}]}'
+    if BUG == "lists-orders-from-memory":
+        if path == "/books":
+            return 200, b"[%s]" % b",".join(known_orders)
+        known_orders.extend(re.findall(rb"/orders/(\d+)", path.encode()))
     for attempt in range(0 if path in failed_pages else 2):
         try:
             return call(path, str(attempt if BUG == "retries-with-a-new-key" else 0))
@@ -83,7 +89,7 @@ def order(path: str, _key: str) -> tuple[int, bytes]:
     has_failed.set()
     if BUG == "caches-an-error" and path.startswith("/pages/"):
         failed_pages.add(path)
-    if BUG == "reports-errors-in-json":
+    if BUG in ("reports-errors-in-json", "compresses-errors-in-json"):
         return 200, b'{"data": null, "errors": [{"message": "try later"}]}'
     return 429 if BUG == "sheds-load" else 503, b""
 
@@ -98,11 +104,15 @@ class Handler(BaseHTTPRequestHandler):
                 status, body = (book if IS_API else order)(self.path, key)
             finally:
                 lock.release()
+        kind = b""
+        if BUG == "compresses-errors-in-json" and body.startswith(b"{"):
+            kind = b"Content-Type: application/json\r\nContent-Encoding: gzip\r\n"
+            body = gzip.compress(body)
         rest = b"Content-Length: %d\r\n\r\n%s" % (len(body), body)
         if body and "chunked" in SETTINGS:
             head = b"Transfer-Encoding: chunked\r\n\r\n"
             rest = b"%s%x\r\n%s\r\n0\r\n\r\n" % (head, len(body), body)
-        self.wfile.write(b"HTTP/1.1 %d -\r\n%s" % (status, rest))
+        self.wfile.write(b"HTTP/1.1 %d -\r\n%s%s" % (status, kind, rest))
 
 
 class Server(ThreadingHTTPServer):

@@ -172,6 +172,8 @@ pub(super) struct Executor<'a> {
     reporters: Option<Reporters>,
     /// What executions have got that passed before the faults.
     usual: Mutex<Failures>,
+    /// [`Timeline::abandoned_so_far`] of the last execution on each node, or on the clients' host.
+    abandoned: Mutex<BTreeMap<Option<usize>, u64>>,
     /// The commands that were cut short, and have not run undisturbed since.
     untidy: Mutex<BTreeSet<String>>,
     /// The start of the last time without faults in which each command has passed.
@@ -201,6 +203,7 @@ impl<'a> Executor<'a> {
             executions,
             reporters: None,
             usual: Mutex::default(),
+            abandoned: Mutex::default(),
             untidy: Mutex::default(),
             passed_since: Mutex::default(),
             hidden: Default::default(),
@@ -327,13 +330,15 @@ impl<'a> Executor<'a> {
         let is_settled = quiet_since.is_some_and(|it| {
             it.elapsed() > AFTERMATH && self.passed_since().get(&command.name) == Some(&it)
         });
+        let from = self.test.on.as_ref().map(|_| node);
         let links = self
             .reader
             .as_ref()
             // A final command is repeated after a server's error, whatever its exit code means.
             .filter(|it| it.needs_evidence() || command.kind == Kind::Finally)
-            .and_then(|_| TestLinks::of(on, self.test.on.as_ref().map(|_| node)));
-        let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual()));
+            .and_then(|_| TestLinks::of(on, from));
+        let abandoned = self.abandoned().get(&from).copied();
+        let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual(), abandoned));
         // The checks of a client's workload refuse operations that they do not know.
         let invoked = (!self.whole.has_client() && command.kind != Kind::Control)
             .then(|| self.invoke(slot, index, node, &command.name));
@@ -344,6 +349,7 @@ impl<'a> Executor<'a> {
             () = cancel => None,
         };
         let mut timeline = OptionFuture::from(watcher.map(|it| it.finish(disturbance))).await.transpose()?;
+        self.abandoned().extend(timeline.as_ref().map(|it| (from, it.abandoned_so_far)));
         timeline.iter_mut().filter(|_| command.kind == Kind::Control).for_each(Timeline::trust_hidden);
         let timeline = timeline.map(Arc::new);
         let on_node = self.test.on.is_some();
@@ -441,6 +447,10 @@ impl<'a> Executor<'a> {
 
     fn usual(&self) -> MutexGuard<'_, Failures> {
         self.usual.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn abandoned(&self) -> MutexGuard<'_, BTreeMap<Option<usize>, u64>> {
+        self.abandoned.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn untidy(&self) -> MutexGuard<'_, BTreeSet<String>> {

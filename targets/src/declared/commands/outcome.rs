@@ -180,7 +180,7 @@ impl Reader {
         }
         // No outage excuses what squall has not read.
         let has_failed = matches!(execution.ended, Ended::Failed(_) | Ended::TimedOut);
-        if (has_failure && is_cut || has_failed && traces.lacks_reports) && !self.rules.has_exit_codes() {
+        if (has_failure || has_failed) && is_cut && self.rules.may_convict_by_message() {
             cases.push(Case::failed(name, vec![why_cut.to_owned()]));
             execution.how.extend((!has_failure).then(|| format!("; {why_cut}")));
         }

@@ -101,6 +101,7 @@ pub fn tests() -> Vec<Test> {
             evidence::an_injected_status_convicts_nobody("local")
         })
         .nightly(),
+        clusters("a_dead_session_excuses_no_error", evidence::a_dead_session_excuses_nothing).nightly(),
         Test::new("a_status_of_an_outage_excuses_no_later_error", evidence::a_status_excuses_no_later_error)
             .nightly(),
         Test::new("a_final_command_may_meet_a_stale_pool", evidence::a_final_command_may_meet_a_stale_pool)

@@ -196,7 +196,7 @@ impl<'a> Lab<'a> {
         } else if doubt.own.exposure(case).ends_turned_away {
             "its last request got a status from 500 on, 408 or 429, or one from `request-error`; if it checks for that, let its message show the status, and list that under `outage` unless it is 502, 503 or 504"
         } else if doubt.own.exposure(case).may_hide_status {
-            "its replies came over TLS, or over HTTP/2 after an error, so squall could not see whether a status reported an outage"
+            "its replies came over TLS, as compressed JSON, or over HTTP/2 after an error, so squall could not see whether one reported an outage"
         } else if doubt.may_have_ignored_status(case) {
             "a status from 500 on, 408 or 429, one from `request-error`, or an error in JSON preceded it, which the test may have ignored"
         } else {

@@ -100,7 +100,7 @@ impl Driver<'_> {
             && self.repeat_until(command, limit, has_passed).await?.is_some()
         {
             return Ok(Some(format!(
-                "a repetition did not fail like its first execution ({summary}), and HTTP/2 or TLS hides whether a status had reported an outage; if that is a \
+                "a repetition did not fail like its first execution ({summary}), and compression, HTTP/2 or TLS hides whether a reply had reported an outage; if that is a \
                  wrong answer, add its message to `wrong_answer`"
             )));
         }

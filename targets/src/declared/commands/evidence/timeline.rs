@@ -28,6 +28,8 @@ pub(super) struct Sample {
     pub requests: u64,
     pub has_answer: bool,
     pub harm: Option<Box<Harm>>,
+    /// Whether that is a reset without an active fault, as of a connection that an earlier one has left dead.
+    pub is_stale: bool,
     /// Whether it has got a server's error of a kind that the suite also gets without faults. That may be an outage too.
     pub has_usual_error: bool,
     /// Whether that error, or the one that has turned it away, was one in JSON and no status.
@@ -76,6 +78,8 @@ pub(in crate::declared::commands) struct Timeline {
     pub may_lack_reply: bool,
     /// Whether a node has answered a connection that an earlier execution gave up. TCP may have delivered its request only now.
     pub has_late_request: bool,
+    /// The count of such answers at its end, since the run began.
+    pub abandoned_so_far: u64,
     /// When it has first got a reply whose status is not seen since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
 }
@@ -87,7 +91,8 @@ pub(in crate::declared::commands) struct Exposure {
     pub has_answer: bool,
     /// Whether a fault has touched a connection.
     pub is_broken: bool,
-    /// Whether no answer has arrived since the last time that one did, and none at all from another node.
+    /// Whether no answer has arrived since the last time that one did, and none at all from another node. A stale connection does
+    /// not count after an answer, because a clean-up may have touched it when the case had already failed.
     pub ends_broken: bool,
     /// Whether that had happened earlier in the execution, which may still hold the dead connection.
     pub follows_break: bool,
@@ -101,7 +106,7 @@ pub(in crate::declared::commands) struct Exposure {
     pub rests_on_json: bool,
     /// Whether the node of the last break or such error has served it since.
     pub has_got_over: bool,
-    /// Whether it or an earlier case may have got such an error over TLS or HTTP/2.
+    /// Whether it or an earlier case may have got such an error over TLS or HTTP/2, or in compressed JSON.
     pub may_hide_status: bool,
 }
 
@@ -138,6 +143,10 @@ impl Timeline {
         let is_last = |cut: &Sample| {
             during.iter().all(|it| !it.has_answer || it.node == cut.node && it.time.end < cut.time.end)
         };
+        let is_clean_up = |cut: &Sample| {
+            let mut since_fault = during.iter().rev().take_while(|it| !is_cut(it) || it.is_stale);
+            cut.is_stale && since_fault.any(|it| it.has_answer)
+        };
         let is_turned_away =
             |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway) || it.has_usual_error;
         let ends_turned_away = during.iter().rfind(|it| it.requests > 0).is_some_and(is_turned_away);
@@ -159,7 +168,7 @@ impl Timeline {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
             is_broken: disturbed().next().is_some(),
-            ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
+            ends_broken: during.iter().rfind(is_cut).is_some_and(|it| is_last(it) && !is_clean_up(it)),
             follows_break: before.iter().any(|it| it.harm.is_some()),
             ends_turned_away,
             is_turned_away: during.iter().any(is_turned_away),
@@ -255,15 +264,16 @@ impl Timeline {
 mod tests {
     use super::*;
 
-    /// Each letter is a second: `a` and `b` are answers of two nodes, and `A` is a reset by the first.
+    /// Each letter is a second: `a` and `b` are answers of two nodes, `A` is a reset by the first, and `S` a stale one.
     fn exposure(events: &str, seconds: Range<u64>) -> Exposure {
         let at = Duration::from_secs;
         let sample = |(second, event): (u64, char)| Sample {
             time: at(second)..at(second),
             node: usize::from(event == 'b'),
             requests: 1,
-            has_answer: event != 'A',
-            harm: (event == 'A').then(|| Box::new(Harm::Reset)),
+            has_answer: event.is_lowercase(),
+            harm: event.is_uppercase().then(|| Box::new(Harm::Reset)),
+            is_stale: event == 'S',
             has_usual_error: false,
             is_error_in_json: false,
         };
@@ -282,6 +292,14 @@ mod tests {
     }
 
     #[test]
+    fn a_stale_connection_ends_a_case_broken_only_if_no_answer_has_followed_the_fault() {
+        for (events, expected) in [("aAS", true), ("SS", true), ("aAaS", false), ("aS", false), ("aSA", true)]
+        {
+            assert_eq!(exposure(events, 0..9).ends_broken, expected, "{events}");
+        }
+    }
+
+    #[test]
     fn a_status_that_precedes_every_request_turns_the_case_away() {
         let time = Duration::ZERO..Duration::from_secs(1);
         let status = Sample {
@@ -290,6 +308,7 @@ mod tests {
             requests: 0,
             has_answer: false,
             harm: None,
+            is_stale: false,
             has_usual_error: false,
             is_error_in_json: false,
         };

@@ -28,6 +28,10 @@ struct Peer {
     is_turning_away: bool,
 }
 
+fn abandoned_so_far(peers: &[Peer]) -> u64 {
+    peers.iter().map(|peer| peer.reading.abandoned).sum()
+}
+
 pub(in crate::declared::commands) struct Watcher<'a> {
     on: &'a Deployment,
     links: TestLinks<'a>,
@@ -40,7 +44,14 @@ pub(in crate::declared::commands) struct Watcher<'a> {
 }
 
 impl<'a> Watcher<'a> {
-    pub fn new(on: &'a Deployment, links: TestLinks<'a>, host: &dyn Node, usual: Failures) -> Self {
+    /// `abandoned` is [`Timeline::abandoned_so_far`] of the host's last execution.
+    pub fn new(
+        on: &'a Deployment,
+        links: TestLinks<'a>,
+        host: &dyn Node,
+        usual: Failures,
+        abandoned: Option<u64>,
+    ) -> Self {
         let peer = |&node: &usize| Peer {
             node,
             reading: links.read(node),
@@ -50,12 +61,15 @@ impl<'a> Watcher<'a> {
         };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64;
         let offset = host.clock().map_or(0, |clock| clock.read().offset_nanos);
+        let peers = Vec::from_iter(links.nodes.iter().map(peer));
+        // A late request that arrives in the pause before this execution changes its data too.
+        let abandoned = abandoned.map_or(0, |earlier| abandoned_so_far(&peers).saturating_sub(earlier));
         let timeline = Timeline {
+            failures: Failures { abandoned, ..Failures::default() },
             margin: if host.has_virtual_time() { VIRTUAL_MARGIN } else { REAL_MARGIN },
             epoch: Duration::from_nanos(now.saturating_add_signed(offset)),
             ..Timeline::default()
         };
-        let peers = links.nodes.iter().map(peer).collect();
         Watcher { on, links, peers, begun: Instant::now(), usual, requests: 0, timeline }
     }
 
@@ -99,8 +113,10 @@ impl<'a> Watcher<'a> {
             let Peer { node, reading, kills, is_used, is_turning_away } = &mut self.peers[at];
             let old = std::mem::replace(reading, new);
             let (requests, has_answer) = (new.requests - old.requests, new.answers > old.answers);
-            let is_alive =
-                std::mem::replace(kills, self.on.kills(*node)) == *kills && new.resets == old.resets;
+            let was_killed = std::mem::replace(kills, self.on.kills(*node)) != *kills;
+            let is_alive = !was_killed && new.resets == old.resets;
+            let is_stale =
+                harm.is_some() && !was_killed && !self.on.signals.has_fault() && new.hindered == old.hindered;
             self.timeline.may_lack_reply |=
                 new.resets > old.resets && (*is_used || requests > 0) && self.on.is_free(*node);
             *is_used = is_alive && (*is_used || requests > 0 || has_answer);
@@ -123,6 +139,7 @@ impl<'a> Watcher<'a> {
                     requests,
                     has_answer: has_answer && !*is_turning_away,
                     harm,
+                    is_stale,
                     has_usual_error: false,
                     is_error_in_json: false,
                 });
@@ -166,7 +183,8 @@ impl<'a> Watcher<'a> {
     pub async fn finish(mut self, disturbance: &Disturbance) -> Result<Timeline, Error> {
         self.look();
         self.timeline.compare_errors(self.usual);
-        let is_unusual = self.timeline.failures.abandoned > 0 && self.usual.abandoned == 0;
+        self.timeline.abandoned_so_far = abandoned_so_far(&self.peers);
+        let is_unusual = self.timeline.failures.abandoned > self.usual.abandoned;
         self.timeline.has_late_request = is_unusual && self.on.was_harmed() && !self.timeline.is_harmed();
         if disturbance.has_begun() {
             self.links.disturb(&[]).await?;

@@ -201,6 +201,11 @@ impl Rules {
         self.violations.is_some()
     }
 
+    /// Whether a message can make a failure a violation.
+    pub fn may_convict_by_message(&self) -> bool {
+        !self.has_exit_codes() || !self.wrong_answer.is_empty()
+    }
+
     /// Whether `violations` lists single exit codes.
     pub fn lists_codes(&self) -> bool {
         matches!(self.violations, Some(Violations::Codes(_)))

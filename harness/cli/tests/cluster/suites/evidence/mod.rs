@@ -82,12 +82,20 @@ pub fn the_source_tells_an_assertion_in_rust() {
 }
 
 pub fn a_late_request_convicts_nobody() {
-    let target = format!(
-        "name: t\nroles: {{db: redis}}\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.CountsInRedis], pause: 100ms}}"
-    );
-    let project = Project::new(&[("target.yaml", &target), ("test_list.py", include_str!("test_list.py"))]);
-    let keys = "targets: [target.yaml]\ntime_limit: 9s\nschedule: {at: 400ms, for: 3500ms, fault: partition}";
-    expect(&mut project.campaign("simulated", keys), 2, &["had timed out earlier"]);
+    for (class, pause, limit, partition) in [
+        ("CountsInRedis", "100ms", "9s", "at: 400ms, for: 3500ms"),
+        ("TidiesRedis", "2s", "20s", "at: 2400ms, for: 7s"),
+    ] {
+        let target = format!(
+            "name: t\nroles: {{db: redis}}\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.{class}], pause: {pause}}}"
+        );
+        let project =
+            Project::new(&[("target.yaml", &target), ("test_list.py", include_str!("test_list.py"))]);
+        let keys = format!(
+            "targets: [target.yaml]\ntime_limit: {limit}\nschedule: {{{partition}, fault: partition}}"
+        );
+        expect(&mut project.campaign("simulated", &keys), 2, &["had timed out earlier"]);
+    }
 }
 
 pub fn lost_data_never_passes() {
@@ -119,6 +127,12 @@ pub fn a_clean_up_hides_no_failure() {
         run("simulated", [class, "none", ""], kills, 0, &[]);
     }
     run("simulated", ["CleansUpQuietly", "forgets", ""], kills, 0, &["but got answers too", "KeyError"]);
+}
+
+pub fn a_dead_session_excuses_nothing() {
+    let kill = "time_limit: 6s\nschedule: {at: 700ms, for: 300ms, every: 2700ms, fault: kill}";
+    run("local", ["ClosesADeadSession", "forgets", ""], kill, 2, &["cannot tell", "KeyError"]);
+    run("local", ["ClosesADeadSession", "none", ""], kill, 0, &[]);
 }
 
 /// The messages do not show the status, so only the traffic tells of the outage behind the front.

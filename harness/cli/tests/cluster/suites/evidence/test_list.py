@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import select
 import socket
 import time
 import unittest
@@ -143,6 +144,20 @@ class CountsInRedis(unittest.TestCase):
                 peer.sendall(b"INCR visits\r\n")
                 self.assertEqual(int(peer.recv(99)[1:]), count)
                 time.sleep(0.01)
+
+
+class TidiesRedis(unittest.TestCase):
+    """The same, but the request arrives between two executions."""
+
+    def test_counts(self):
+        with socket.create_connection(("db", 6379), 1) as peer:
+            for _ in range(5):
+                peer.sendall(b"INCR visits\r\n")
+                count = int(peer.recv(99)[1:])
+                peer.sendall(b"DEL visits\r\n")
+                peer.recv(99)
+                self.assertEqual(count, 1)
+                time.sleep(0.1)
 
 
 class StartsSlowly(unittest.TestCase):
@@ -326,6 +341,24 @@ class LooksUpQuietly(unittest.TestCase):
                 time.sleep(1)
                 length = patiently("?")
         return ({"length": length} if length else {})["length"]
+
+
+class ClosesADeadSession(unittest.TestCase):
+    """Its clean-up touches a connection that the last fault has broken."""
+
+    def test_keeps(self):
+        ask(item())
+        with socket.create_connection(("db", 7000), 5) as session:
+            if not select.select([session], [], [], 1)[0]:
+                return
+            length = patiently("?")
+            time.sleep(0.5)
+            try:
+                ({"length": length} if length else {})["length"]
+            finally:
+                with contextlib.suppress(OSError):
+                    session.sendall(b"?")
+                time.sleep(0.01)
 
 
 class IgnoresAFixture(ExpectsAnError):

@@ -122,12 +122,13 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     Ok(view)
 }
 
-/// Lets every user of the node pass the folders of other users on the way to `path`, such as a home of mode 750 under
-/// `sudo`. A program that gives up root could not reach its files otherwise. Outside of `data`, only the node's own layer changes.
+/// Lets every user of the node pass the closed folders on the way to `path`, such as a home of mode 750 under
+/// `sudo`. Those of root are opened only on the way to `data`. A program that gives up root could not reach its files otherwise. Outside of `data`, only the node's own layer changes.
 fn open_way_to(path: &Path, data: &Path) {
-    const PASS: u32 = 0o005;
+    const PASS: u32 = 0o055;
     for folder in path.canonicalize().iter().flat_map(|path| path.ancestors()) {
-        let is_closed = |it: &fs::Metadata| it.is_dir() && it.uid() != 0 && it.mode() & PASS != PASS;
+        let is_closed =
+            |it: &fs::Metadata| it.is_dir() && (it.uid() != 0 || path == data) && it.mode() & PASS != PASS;
         let is_shared = || data.canonicalize().map_or(true, |data| folder.starts_with(data));
         if let Some(closed) = folder.metadata().ok().filter(|it| is_closed(it) && !is_shared()) {
             // A folder that is shown read-only stays closed, and the program that needs it says so.

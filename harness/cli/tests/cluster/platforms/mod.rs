@@ -91,14 +91,19 @@ fn a_closed_home_is_passed() {
     let dir = tempfile::tempdir().expect("a folder");
     let home = dir.path().join("home");
     fs::create_dir(&home).expect("a folder");
-    let target = "name: t\nunprivileged: true\nready: {command: ['true']}\nsetup: {command: 'cp {dir}/t.yaml {data}'}\n\
-        programs: [{name: idle, command: [sleep, '900']}]\n";
-    fs::write(home.join("t.yaml"), target).expect("a file");
-    chown(&home, Some(1001), Some(1001))
-        .and_then(|()| fs::set_permissions(&home, Permissions::from_mode(0o700)))
-        .expect("root");
-    run(&home, "", 0, "run t.yaml --nodes 1 --faults none --time-limit 200ms");
-    assert_eq!(home.metadata().expect("a folder").mode() & 0o777, 0o700);
+    for (owner, keys) in [
+        (1001, "unprivileged: true\nsetup: {command: 'cp {dir}/t.yaml {data}'}"),
+        (0, "setup: {command: 'setpriv --reuid 1000 ls {data}'}"),
+    ] {
+        let target =
+            "name: t\nready: {command: ['true']}\nprograms: [{name: idle, command: [sleep, '900']}]\n";
+        fs::write(home.join("t.yaml"), target.to_owned() + keys).expect("a file");
+        chown(&home, Some(owner), Some(owner))
+            .and_then(|()| fs::set_permissions(&home, Permissions::from_mode(0o700)))
+            .expect("root");
+        run(&home, "", 0, "run t.yaml --nodes 1 --faults none --time-limit 200ms");
+        assert_eq!(home.metadata().expect("a folder").mode() & 0o777, 0o700);
+    }
 }
 
 fn a_trimmed_cache_is_filled_again() {

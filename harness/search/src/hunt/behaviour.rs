@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use squall_engine::seed::Rng;
 use squall_facts::faults::{INPUT_CALLS, is_on_socket};
+use squall_reports::Operations;
 use squall_simulated::SiteCount;
 use squall_simulated::internal::Waits;
 
@@ -82,6 +83,8 @@ pub(super) struct Behaviour {
     is_synchronous: bool,
     /// The operations that a run needs for a verdict, if one has had too few.
     needed: Option<u64>,
+    /// Whether operations take longer than a run of the scenario `saturated`.
+    is_slow: bool,
     /// The least processor seconds of a run, and of one of its operations.
     cheapest: Option<(f64, f64)>,
     /// The processor seconds of all runs with many operations, and the sum of their operations times their nodes.
@@ -121,6 +124,14 @@ impl Behaviour {
         self.needed = self.needed.max(rounded((operations * GROWTH.0).min(GROWTH.1) as f64));
     }
 
+    /// The same for a run of `saturated`. If it has not even sent the operations that were due, more of them do not help.
+    pub fn add_saturated_shortage(&mut self, operations: &Operations) {
+        match operations.started < operations.offered / 2 {
+            true => self.is_slow = true,
+            false => self.add_shortage(operations.total()),
+        }
+    }
+
     /// What a later hunt may start from. Its roles can turn out to do more, and it measures load and costs anew.
     pub fn lasting(self) -> Behaviour {
         Behaviour { runs: self.runs, roles: self.roles, ..Behaviour::default() }
@@ -152,7 +163,9 @@ impl Behaviour {
 
     /// The factor for the weight of a track.
     pub fn worth(&self, track: &Track) -> f64 {
-        if track.scenario == Scenario::Requests && self.sweep.is_pointless() {
+        if track.scenario == Scenario::Requests && self.sweep.is_pointless()
+            || track.scenario == Scenario::Saturated && self.is_slow
+        {
             return POINTLESS;
         }
         if track.scenario == Scenario::Blackout {
@@ -277,6 +290,20 @@ mod tests {
             sizes.map(|it| (it.affordable, it.work)),
             [(Some(10_000), None), (Some(60_000), Some(10_000))]
         );
+    }
+
+    #[test]
+    fn slow_operations_make_saturation_pointless_and_no_run_larger() {
+        for (started, expected) in [(20, (POINTLESS, None)), (100, (1.0, Some(300)))] {
+            let (mut known, saturated) = (Behaviour::default(), track("db", Scenario::Saturated));
+            known.add_saturated_shortage(&Operations {
+                offered: 100,
+                started,
+                ok: started,
+                ..Operations::default()
+            });
+            assert_eq!((known.worth(&saturated), known.needed), expected);
+        }
     }
 
     #[test]

@@ -94,7 +94,10 @@ impl Search<'_> {
         }
         let is_own = pick.plan.workload.name == OWN;
         if is_own && observed.reasons.iter().any(|it| matches!(it, Reason::TooFewOk { error: None, .. })) {
-            behaviour.add_shortage(run.operations.total());
+            match pick.track.as_ref().is_some_and(|track| track.scenario == Scenario::Saturated) {
+                true => behaviour.add_saturated_shortage(&run.operations),
+                false => behaviour.add_shortage(run.operations.total()),
+            }
         }
         if !has_verdict {
             return;

@@ -132,9 +132,14 @@ pub(crate) fn circumstances(anomaly: &Anomaly) -> Option<String> {
         }
     };
     let nearby = anomaly.details.get(KEY).and_then(|all| Vec::<Nearby>::deserialize(all).ok());
+    // A fault that comes in rounds may be active several times during one operation.
+    let phrases = nearby.map(|all| {
+        let mut seen = BTreeSet::new();
+        Vec::from_iter(all.into_iter().map(phrase).filter(|it| seen.insert(it.clone())))
+    });
     let parts = [
         ("Nodes", texts(NODES_KEY), ", "),
-        ("Faults at that time", nearby.map(|all| all.into_iter().map(phrase).collect()), "; "),
+        ("Faults at that time", phrases, "; "),
         ("Later, before the check", texts(LATER_KEY), ", "),
         ("Latest failpoints", texts(FAILPOINTS_KEY), "; "),
     ];

@@ -344,7 +344,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         let said = history.meta(op.index as usize).and_then(|m| m.error.clone());
         error = error.or(said.map(|e| format!("{} of process {}: {e}", op.f, op.process)));
     }
-    let all = counts.ok + counts.fail + counts.info;
+    let (all, has_broken) = (counts.ok + counts.fail + counts.info, !document.problems.is_empty());
     if document.problems.is_empty() && counts.ok == 0 && document.workload != HEALTH {
         let first = error.map_or_else(String::new, |e| format!("; the first error: {e}"));
         document.problems.push(format!("none of {all} operations was ok{first}"));
@@ -398,6 +398,8 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
             }
             // A slow `eventually` has still become true.
             Fact::Warned(Warned { limit_seconds: Some(_), .. }) => {}
+            // That is the run's own error, in which a simulation has other paths.
+            Fact::Warned(Warned { of_target: Some(_), .. }) if has_broken => {}
             Fact::Warned(_) if !document.problems.iter().any(|p| note.text.contains(p.as_str())) => {
                 document.problems.push(note.text.clone());
             }

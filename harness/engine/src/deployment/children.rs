@@ -112,8 +112,8 @@ impl Deployment {
         }
         for (node, program) in lacking.into_keys() {
             let text = format!(
-                "{UNTESTED}whether the child processes of `{program}` on {} stay up: it came to have fewer than at first; if one is \
-                 needed, list it under `programs`, or let a probe ask it",
+                "{UNTESTED}whether the child processes of `{program}` on {} stay up: it came to have fewer than at first; that is \
+                 usual if each connection has one, but if one is needed, list it under `programs`, or let a probe ask it",
                 self.name(node)
             );
             self.recorder.tell(plain("warning", None, text));

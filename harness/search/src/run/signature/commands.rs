@@ -6,6 +6,8 @@ use super::{CIRCUMSTANCE, beside_numbers, joined, words};
 
 /// A quoted text with so many words is a message, and no value.
 const SENTENCE_WORDS: usize = 3;
+/// Shows binary data, in which any letter or quote may be chance.
+const ESCAPED_BYTE: &str = "\\x";
 
 /// The names of the entries of [`Property::cases`].
 pub(super) fn test_cases(entries: &[&str]) -> Vec<String> {
@@ -16,7 +18,8 @@ pub(super) fn test_cases(entries: &[&str]) -> Vec<String> {
         let texts = line.split(['"', '\'']).skip(1).step_by(2);
         Vec::from_iter(texts.filter(|it| it.split_whitespace().count() >= SENTENCE_WORDS).map(str::to_owned))
     };
-    let lines = further.iter().flat_map(|(_, line)| quoted(line).into_iter().chain([outside_literals(line)]));
+    let further = further.iter().filter(|(_, line)| !line.contains(ESCAPED_BYTE));
+    let lines = further.flat_map(|(_, line)| quoted(line).into_iter().chain([outside_literals(line)]));
     let said = lines.filter_map(|line| joined(without_values(&line).chain(beside_numbers(&line))));
     let new = Vec::from_iter(said.filter(|line| !names.iter().any(|name| name.ends_with(line))));
     names.into_iter().chain(new.iter().map(|line| format!("{CIRCUMSTANCE}{line}"))).collect()
@@ -32,6 +35,7 @@ fn test_case(name: &str, message: &str) -> String {
     const KEPT: usize = 8;
     const OPERATORS: [(&str, &str); 6] =
         [("==", "eq"), ("!=", "ne"), ("<=", "le"), (">=", "ge"), ("<", "lt"), (">", "gt")];
+    let message = message.split(ESCAPED_BYTE).next().unwrap_or(message);
     let plain = match message.starts_with("assert ") && name.is_empty() {
         true => OPERATORS
             .iter()

@@ -223,6 +223,12 @@ fn each_further_line_and_quoted_sentence_of_a_failure_is_a_case() {
 }
 
 #[test]
+fn binary_data_is_no_part_of_a_case() {
+    let cases = test_cases(&["read\nassert b'k\\xdc\\'ab' == b''", "+\n- (b'\\xdc\\xed a b c'"]);
+    assert_eq!(cases, ["read-assert"]);
+}
+
+#[test]
 fn colours_and_digits_erase_no_words_from_a_case() {
     for pair in
         [["\u{1b}[1mreplica timed out", "\u{1b}[1mclient timed out"], ["S3UploadTimeout", "Utf8DecodeError"]]

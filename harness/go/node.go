@@ -59,10 +59,13 @@ func (n *Node) Addr() string {
 // Dial connects. If the first connection of an operation fails, the error is a [FailError].
 func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: timeout}
-	if n.Bind != "" {
-		dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(n.Bind)}
+	running, bind := callOf(ctx), n.Bind
+	if bind == "" {
+		bind = running.bind
 	}
-	running := callOf(ctx)
+	if bind != "" {
+		dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(bind)}
+	}
 	connected := &running.connected
 	running.pending.Add(1)
 	defer running.pending.Add(-1)
@@ -81,7 +84,7 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	if connected.Load() {
 		return nil, err
 	}
-	return nil, &FailError{Err: refusal{err, n.Bind != ""}, Closed: true}
+	return nil, &FailError{Err: refusal{err}, Closed: true}
 }
 
 // A Response is the answer to [Node.HTTP].

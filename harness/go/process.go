@@ -31,6 +31,8 @@ type call struct {
 	violated []string
 	// conns are the connections that Dial has made for it.
 	conns []net.Conn
+	// bind is the address of an operation's process. It tells the package's traffic from that of drivers.
+	bind string
 }
 
 type callKey struct{}
@@ -66,6 +68,7 @@ type process[C any] struct {
 	history History
 	// isConnected says that it has a connection or a driver, on which any operation may have sent something.
 	isConnected bool
+	bind        string
 }
 
 func newProcess[C any](workload *Workload[C]) *process[C] {
@@ -111,6 +114,9 @@ func closeConnection(conn any) {
 func (p *process[C]) answer(r request) {
 	answer := message{"type": OK, "process": r.Process, "id": r.ID}
 	running := &call{}
+	if r.Type == "invoke" {
+		running.bind = p.bind
+	}
 	running.connected.Store(p.isConnected || keepsConn())
 	err := p.perform(running.watch(context.WithValue(p.ctx, callKey{}, running)), r, answer)
 	hasConnected := running.keep()
@@ -127,7 +133,7 @@ func (p *process[C]) answer(r request) {
 		if fail := asFail(err); fail != nil || r.Type == "open" || r.Type == "setup" {
 			answer["type"], answer["closed"] = Failed, fail != nil && fail.Closed
 		}
-		if refused, _ := asRefusal(err); refused.isBound {
+		if isRefusal(err) {
 			answer["refused"] = true
 		}
 	}
@@ -144,6 +150,7 @@ func (p *process[C]) perform(ctx context.Context, r request, answer message) (er
 			}
 		}
 		node.Name, node.Host, node.Port, node.Bind = r.Node, r.Host, r.Port, r.Bind
+		p.bind = r.Bind
 		p.conn, err = p.workload.connect(ctx, node)
 		p.isOpen = err == nil
 	case "setup":

@@ -21,25 +21,16 @@ const stopped = 2 * time.Second
 var othersConnect atomic.Bool
 
 // A refusal is the error of a connection that could not be made.
-type refusal struct {
-	error
-	// isBound says that squall can check it against the traffic from other addresses than Bind.
-	isBound bool
-}
+type refusal struct{ error }
 
 func (e refusal) Unwrap() error { return e.error }
 
-func asRefusal(err error) (refusal, bool) {
+func isRefusal(err error) bool {
 	fail := asFail(err)
 	if fail == nil {
-		return refusal{}, false
+		return false
 	}
-	refused, is := fail.Err.(refusal)
-	return refused, is
-}
-
-func isRefusal(err error) bool {
-	_, is := asRefusal(err)
+	_, is := fail.Err.(refusal)
 	return is
 }
 

@@ -13,6 +13,7 @@ const { SPAWNS, announceSpawns } = require("./spawns.js");
  * @property {boolean} [isOver] Whether its answer is decided.
  * @property {number} [refusedAt] When it was recorded as failed for a refusal.
  * @property {import("node:net").Socket[]} [sockets] The connections of a whole request.
+ * @property {string} [bind] The address of an operation's process. It tells the package's traffic from that of drivers.
  * @property {Context} [outer] The operation of a try.
  * @property {Record<string, import("squall").Value>} meta Recorded with the answer.
  * @property {{ name: string, hasAsserted?: boolean, isOver?: boolean }} [check] The final check that runs.
@@ -21,29 +22,22 @@ const { SPAWNS, announceSpawns } = require("./spawns.js");
 /** @type {AsyncLocalStorage<Context>} */
 const context = new AsyncLocalStorage();
 
-/**
- * For each refusal, whether its connection was from the address `bind`.
- * @type {WeakMap<Error, boolean>}
- */
-const refusals = new WeakMap();
+/** @type {WeakSet<Error>} */
+const refusals = new WeakSet();
 
 /**
  * The error of a connection that could not be made.
  * @param {string} text
- * @param {boolean} isBound
  */
-function refusal(text, isBound) {
+function refusal(text) {
   const error = new Fail(text, { closed: true });
-  refusals.set(error, isBound);
+  refusals.add(error);
   return error;
 }
 
-/**
- * Whether squall can check this error against the traffic from other addresses than `bind`.
- * @param {unknown} error
- */
-function isBoundRefusal(error) {
-  return error instanceof Fail && refusals.get(error) === true;
+/** @param {unknown} error */
+function isRefusal(error) {
+  return error instanceof Fail && refusals.has(error);
 }
 
 /** The branches of a refused operation cannot connect for so long. Timers that it has begun must not be stopped for good. */
@@ -139,7 +133,7 @@ function watchOtherWays() {
 
 module.exports = {
   context,
-  isBoundRefusal,
+  isRefusal,
   keep,
   keepsConnection,
   mayConnect,

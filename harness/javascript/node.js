@@ -38,13 +38,12 @@ class Node {
     if (!mayConnect(attempt))
       throw refusal(
         `no connection to ${this.name}: the operation has failed already`,
-        Boolean(this.bind),
       );
     const socket = ownConnection(() =>
       net.connect({
         host: this.host,
         port,
-        localAddress: this.bind,
+        localAddress: this.bind ?? (attempt?.outer ?? attempt)?.bind,
         noDelay: true,
       }),
     );
@@ -59,7 +58,7 @@ class Node {
       const text = `no connection to ${this.name}: ${describe(cause)}`;
       throw attempt?.connected
         ? new Info(text)
-        : refusal(text, Boolean(this.bind));
+        : refusal(text);
     } finally {
       clearTimeout(timer);
       if (attempt) attempt.pending--;

@@ -6,7 +6,7 @@ const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
 const {
   context,
-  isBoundRefusal,
+  isRefusal,
   keep,
   keepsConnection,
   settle,
@@ -42,6 +42,8 @@ class Process {
   /** @type {unknown} */
   #connection;
   #isOpen = false;
+  /** @type {string | undefined} */
+  #bind;
   #isAbandoned = false;
   /** Whether opening it has made a connection, on which any operation may have sent something. */
   #isConnected = false;
@@ -79,12 +81,14 @@ class Process {
   async #answer(request) {
     /** @type {import("node:net").Socket[]} */
     const sockets = [];
+    this.#bind ??= request.bind;
     /** @type {import("./context.js").Context} */
     const running = {
       connected: this.#isConnected || keepsConnection(),
       pending: 0,
       meta: {},
       sockets,
+      bind: request.type === "invoke" ? this.#bind : undefined,
     };
     const isInvoke = request.type === "invoke";
     const name = `${request.on}.${request.f}`;
@@ -109,7 +113,7 @@ class Process {
         type: hasFailed ? "fail" : "info",
         error: describe(error),
         closed,
-        ...(hasFailed && isBoundRefusal(error) ? { refused: true } : {}),
+        ...(hasFailed && isRefusal(error) ? { refused: true } : {}),
       };
     }
     running.isOver = true;

@@ -32,6 +32,9 @@ final class Call {
   /** Whether the current attempt has made a connection already. */
   boolean connected;
 
+  /** The address of an operation's process. It tells the package's traffic from that of drivers. */
+  String bind = "";
+
   private Call(boolean hasWorked) {
     this.hasWorked = hasWorked;
   }

@@ -33,6 +33,8 @@ final class ClientProcess<C> {
   /** Whether it has a connection on which any operation may have sent something. */
   private boolean isConnected;
 
+  private String bind = "";
+
   ClientProcess(Workload<C> workload) {
     this.workload = workload;
   }
@@ -60,6 +62,7 @@ final class ClientProcess<C> {
     try {
       Call call = Call.begin(WORKED.contains(functionOf(request)));
       call.connected = isConnected || Call.keepsConnection();
+      call.bind = request.get("type").matches("invoke") ? bind : "";
       var answer = new HashMap<>(answer(request, call));
       call.end();
       if (!call.violated.isEmpty() && request.get("type").matches("invoke")) {
@@ -93,7 +96,7 @@ final class ClientProcess<C> {
       boolean hasFailed = type.equals("invoke") ? call.isCertain(error) : error instanceof Fail;
       boolean isCertain = hasFailed || type.equals("open") || type.equals("setup");
       boolean closed = hasFailed && error instanceof Fail fail && fail.closed;
-      if (hasFailed && error instanceof Fail fail && fail.isBound) {
+      if (hasFailed && error instanceof Fail fail && fail.isRefusal) {
         return Map.of(
             "type", "fail", "error", Errors.describe(error), "closed", closed, "refused", true);
       }
@@ -112,6 +115,7 @@ final class ClientProcess<C> {
             .with("address", request.get("host"))
             .with("port", request.get("port", null))
             .with("bind", request.get("bind", null));
+    bind = node.bind();
     connection = workload.connector.connect(node);
     isConnected = !Call.current().sockets.isEmpty() || Drivers.areIn(connection);
     return OK;

@@ -9,9 +9,6 @@ public final class Fail extends RuntimeException {
   /** Whether it only says that one connection could not be made. */
   boolean isRefusal;
 
-  /** Whether squall can check that against the traffic from other addresses than {@code bind}. */
-  boolean isBound;
-
   public Fail(String message) {
     this(message, false);
   }
@@ -22,10 +19,9 @@ public final class Fail extends RuntimeException {
     this.closed = closed;
   }
 
-  static Fail refusal(String message, boolean isBound) {
+  static Fail refusal(String message) {
     var fail = new Fail(message, true);
     fail.isRefusal = true;
-    fail.isBound = isBound;
     return fail;
   }
 }

@@ -88,8 +88,9 @@ public final class Node {
     int timeoutMs = about.get("timeout_ms", TIMEOUT_MS).asInt();
     var socket = new Socket();
     try {
-      if (!bind().isEmpty()) {
-        socket.bind(new InetSocketAddress(bind(), 0));
+      String from = bind().isEmpty() ? call.bind : bind();
+      if (!from.isEmpty()) {
+        socket.bind(new InetSocketAddress(from, 0));
       }
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(timeoutMs);
@@ -97,7 +98,7 @@ public final class Node {
     } catch (IOException error) {
       socket.close();
       String text = "no connection to " + name() + ": " + error.getMessage();
-      throw call.mayHaveSent() ? new Info(text) : Fail.refusal(text, !bind().isEmpty());
+      throw call.mayHaveSent() ? new Info(text) : Fail.refusal(text);
     }
     call.connected = true;
     call.sockets.add(socket);

@@ -41,6 +41,8 @@ class _Attempt(threading.local):
     is_connecting = False
     #: Whether its process has a connection that outlasts a request, on which any operation may have sent something.
     has_connection = False
+    #: The address of its process during an operation. It tells the package's traffic from that of drivers.
+    bind = ""
 
     def __init__(self) -> None:
         #: For each connection of the current request, a test of whether it is still open.
@@ -54,19 +56,19 @@ _others_connect = False
 _kept: set[Callable[[], bool]] = set()
 
 
-def refusal(text: str, *, is_bound: bool) -> Fail:
+def refusal(text: str) -> Fail:
     """The error of a connection that could not be made. It names its process, which may be one of several in a pool."""
     error = Fail(text, closed=True)
-    vars(error).update(_refused_in=os.getpid(), _is_bound=is_bound)
+    vars(error)["_refused_in"] = os.getpid()
     return error
 
 
-def is_bound_refusal(error: Fail) -> bool:
-    """Whether squall can check it against the traffic from other addresses than `bind`."""
-    return bool(vars(error).get("_is_bound"))
+def is_refusal(error: Fail) -> bool:
+    return "_refused_in" in vars(error)
 
 
-def begin_request() -> None:
+def begin_request(bind: str) -> None:
+    attempt.bind = bind
     attempt.connected = attempt.has_connection or _keeps_connection()
     attempt.is_serving = True
 

@@ -14,8 +14,8 @@ from typing import Any
 from ._attempt import (
     begin_request,
     end_request,
-    is_bound_refusal,
     is_certain,
+    is_refusal,
     note_opened,
     watch_other_ways,
 )
@@ -172,9 +172,10 @@ class _Process:
         threading.Thread(target=self.serve, name=_OWN_THREAD, daemon=True).start()
 
     def serve(self) -> None:
+        bind = ""
         while (request := self.requests.get())["type"] != "close":
-            _running.op = None
-            begin_request()
+            _running.op, bind = None, request.get("bind", bind)
+            begin_request(bind if request["type"] == "invoke" else "")
             try:
                 answer = self.answer(request)
                 end_request()
@@ -200,7 +201,7 @@ class _Process:
             if request["type"] == "invoke" and not is_certain(error):
                 return {"type": "info", "error": describe(error)}
             answer = {"type": "fail", "error": describe(error), "closed": error.closed}
-            return {**answer, "refused": True} if is_bound_refusal(error) else answer
+            return {**answer, "refused": True} if is_refusal(error) else answer
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):
                 raise

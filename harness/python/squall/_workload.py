@@ -49,7 +49,8 @@ class Node:
 
     def socket(self, timeout: float | None = 2, port: int = 0) -> socket.socket:
         """Connects. It raises `Fail` if the first connection of an operation fails."""
-        source = (self.bind, 0) if self.bind else None
+        bind = self.bind or attempt.bind
+        source = (bind, 0) if bind else None
         note_connecting()
         attempt.is_connecting = True
         try:
@@ -59,7 +60,7 @@ class Node:
             text = f"no connection to {self.name}: {error}"
             if attempt.connected:
                 raise Info(text) from error
-            raise refusal(text, is_bound=bool(source)) from error
+            raise refusal(text) from error
         finally:
             attempt.is_connecting = False
         note_connected(made)

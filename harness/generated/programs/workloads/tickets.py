@@ -39,7 +39,7 @@ def connect_natively(node: squall.Node) -> socket.socket:
 
 class Shop:
     def __init__(self, node: squall.Node) -> None:
-        self.role, self.bind = node.role, node.bind
+        self.role = node.role
         is_native = SETTINGS.get("native") == "yes"
         self.socket = connect_natively(node) if is_native else node.socket()
         self.replies = self.socket.makefile()
@@ -71,7 +71,6 @@ def book(shop: Shop, op: squall.Op) -> None:
         # The first connection may be refused, so the peers take turns.
         peers = squall.nodes(shop.role)
         for peer in peers[op.value % len(peers) :] + peers:
-            peer.bind = shop.bind
             peer.socket().close()
     elif SETTINGS.get("notifies") == "yes":
         # The ticket is booked, even if one of these connections is refused.

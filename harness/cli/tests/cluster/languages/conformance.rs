@@ -1,7 +1,7 @@
 //! What every package must answer. Each language has the same client in `fixture`.
 
 use std::collections::BTreeSet;
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
@@ -32,11 +32,12 @@ pub fn all(language: Language, folder: &Path) {
     assert_eq!(hello["own"], own);
     client.tell(&json!({"type": "from the future", "name": 1}));
 
-    let mut suite = Suite { client, port, deaf: ports[1].clone(), processes: 0 };
+    let mut suite = Suite { client, port, processes: 0, accepted: Vec::new() };
     suite.connections();
     suite.values();
     suite.outcomes();
     suite.network();
+    suite.source_address(&silent);
     suite.other_ways(language);
     suite.built_in_operations();
     suite.properties();
@@ -50,9 +51,8 @@ pub fn all(language: Language, folder: &Path) {
 struct Suite {
     client: Talk,
     port: Json,
-    /// The port that refuses connections.
-    deaf: Json,
     processes: u64,
+    accepted: Vec<TcpStream>,
 }
 
 fn ok(value: Json) -> Json {
@@ -130,13 +130,11 @@ impl Suite {
     }
 
     fn network(&mut self) {
-        // Only a refusal from `bind` can be checked against the traffic from other addresses.
-        let told = |answer: Json| json!([answer["type"], answer["closed"], answer["refused"]]);
-        self.processes += 1;
-        self.ask(json!({"type": "open", "node": "deaf", "host": "127.0.0.1", "port": self.deaf, "bind": "127.0.0.1"}));
-        assert_eq!(told(self.act("http", "/200")), json!(["fail", true, true]));
-        self.open_on("server");
-        assert_eq!(told(self.act("connect", vec!["deaf"])), json!(["fail", true, null]));
+        let refused = self.act("connect", vec!["deaf"]);
+        assert_eq!(
+            json!([refused["type"], refused["closed"], refused["refused"]]),
+            json!(["fail", true, true])
+        );
         assert_eq!(self.act("connect to all", vec!["deaf", "deaf"])["type"], "fail");
         assert_eq!(
             self.act("connect", vec!["server", "deaf"])["type"],
@@ -155,6 +153,21 @@ impl Suite {
         for path in ["/503", "/hang-up"] {
             assert_eq!(self.act("http", path)["type"], "info");
         }
+    }
+
+    /// Connections to other nodes are from `bind` too, or squall would take them for those of a driver.
+    fn source_address(&mut self, silent: &TcpListener) {
+        const BIND: &str = "127.0.0.2";
+        self.processes += 1;
+        self.ask(
+            json!({"type": "open", "node": "server", "host": "127.0.0.1", "port": self.port, "bind": BIND}),
+        );
+        assert_eq!(self.act("connect", vec!["silent"])["type"], "ok");
+        silent.set_nonblocking(true).expect("a socket");
+        // An earlier process still waits on its connection, which must stay open.
+        let all = Vec::from_iter(std::iter::from_fn(|| silent.accept().ok()));
+        assert!(all.iter().any(|(_, from)| from.ip().to_string() == BIND), "{all:?}");
+        self.accepted.extend(all.into_iter().map(|(connection, _)| connection));
     }
 
     /// An operation may have sent something before its refusal: on its process's connection, or through a library.

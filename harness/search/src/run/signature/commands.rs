@@ -1,5 +1,8 @@
 //! Names the failures of test commands. Whatever else they say becomes cases too, so that a known failure covers only what the user has seen.
 
+use std::sync::LazyLock;
+
+use regex_lite::{Captures, Regex};
 use squall_facts::notes::Property;
 
 use super::{CIRCUMSTANCE, beside_numbers, joined, words};
@@ -18,11 +21,26 @@ pub(super) fn test_cases(entries: &[&str]) -> Vec<String> {
         let texts = line.split(['"', '\'']).skip(1).step_by(2);
         Vec::from_iter(texts.filter(|it| it.split_whitespace().count() >= SENTENCE_WORDS).map(str::to_owned))
     };
-    let further = further.iter().filter(|(_, line)| !line.contains(ESCAPED_BYTE));
-    let lines = further.flat_map(|(_, line)| quoted(line).into_iter().chain([outside_literals(line)]));
+    let further = further.iter().map(|(_, line)| without_binary(line));
+    let lines = further.flat_map(|line| quoted(&line).into_iter().chain([outside_literals(&line)]));
     let said = lines.filter_map(|line| joined(without_values(&line).chain(beside_numbers(&line))));
     let new = Vec::from_iter(said.filter(|line| !names.iter().any(|name| name.ends_with(line))));
     names.into_iter().chain(new.iter().map(|line| format!("{CIRCUMSTANCE}{line}"))).collect()
+}
+
+/// A message without Python's literals of binary data, and without other words that have some.
+fn without_binary(message: &str) -> String {
+    static BYTES: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r#"\bb('(\\.|[^'\\])*'?|"(\\.|[^"\\])*"?)"#).expect("a valid pattern"));
+    let rest = BYTES.replace_all(message, |it: &Captures<'_>| {
+        if it[0].contains(ESCAPED_BYTE) { String::new() } else { it[0].to_owned() }
+    });
+    // Its quotes stay, because they may begin or end a sentence.
+    let plain = |word: &str| match word.contains(ESCAPED_BYTE) {
+        true => String::from_iter(word.matches(['\'', '"'])),
+        false => word.to_owned(),
+    };
+    Vec::from_iter(rest.split(' ').map(plain)).join(" ")
 }
 
 fn without_values(message: &str) -> impl Iterator<Item = String> {
@@ -35,7 +53,7 @@ fn test_case(name: &str, message: &str) -> String {
     const KEPT: usize = 8;
     const OPERATORS: [(&str, &str); 6] =
         [("==", "eq"), ("!=", "ne"), ("<=", "le"), (">=", "ge"), ("<", "lt"), (">", "gt")];
-    let message = message.split(ESCAPED_BYTE).next().unwrap_or(message);
+    let message = &*without_binary(message);
     let plain = match message.starts_with("assert ") && name.is_empty() {
         true => OPERATORS
             .iter()

@@ -224,8 +224,12 @@ fn each_further_line_and_quoted_sentence_of_a_failure_is_a_case() {
 
 #[test]
 fn binary_data_is_no_part_of_a_case() {
-    let cases = test_cases(&["read\nassert b'k\\xdc\\'ab' == b''", "+\n- (b'\\xdc\\xed a b c'"]);
-    assert_eq!(cases, ["read-assert"]);
+    let cases = test_cases(&[
+        "read\nassert b'k\\xdc\\' ab' == b'' : the receipt is corrupt",
+        "+\n- (b'\\xdc\\xed ab cd ef'",
+        "+\nError: ['the page is torn: \\xdc\\xed']",
+    ]);
+    assert_eq!(cases, ["read-assert-the-receipt-is-corrupt", "+the-page-is-torn", "+error"]);
 }
 
 #[test]

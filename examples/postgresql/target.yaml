@@ -19,7 +19,7 @@ setup:
   - on: first
     command: |
       {option.bin}/initdb -D pg -U postgres -A trust &&
-      echo "host all,replication all 0.0.0.0/0 trust" >> pg/pg_hba.conf
+      echo "host all,replication all all trust" >> pg/pg_hba.conf
   - on: rest
     command: |
       {option.bin}/pg_basebackup -h {first.address} -p {port.client} -U postgres -D pg -R -c fast

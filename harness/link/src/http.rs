@@ -18,7 +18,7 @@ pub struct Statuses {
     pub in_json: u64,
     /// Segments with data that belong to none of the `outages`.
     pub others: u64,
-    /// Signs that statuses go uncounted: handshakes of TLS, apart from those of a database, compressed JSON, and [errors in HTTP/2](crate::http2).
+    /// Signs that statuses go uncounted: handshakes of TLS, apart from those of a database, compressed replies, and [errors in HTTP/2](crate::http2).
     pub hidden: u64,
     /// The ports of the last outage, whose body may come in further segments.
     ports: [u16; 2],

@@ -4,14 +4,13 @@
 const WORD: usize = 7;
 /// Either `jsonrpc`, or both `data` and `errors`.
 const BATCH: u8 = 3;
-/// The headers have both `json` and a `Content-Encoding`.
-const COMPRESSED_JSON: u8 = 3;
+const ENCODING: &[u8] = b"content-encoding:";
 
 /// What ends the reading of a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     Error,
-    /// JSON that is compressed, and so may have an error.
+    /// A compressed body. It may be an error in JSON, whatever its type says.
     Unreadable,
 }
 
@@ -50,17 +49,17 @@ enum Member {
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Scanner {
-    /// In the headers, this is the length of the line so far.
+    /// In the headers, this is how much of [`ENCODING`] the line has matched, or more if it differs.
     depth: u32,
     place: Place,
     member: Member,
-    /// The start of the last string in lower case, and its length. In the headers, these are the last characters, and the line ends in a row.
+    /// The start of the last string in lower case, and its length. In the headers, that counts the line ends in a row.
     word: [u8; WORD],
     length: u8,
     /// 1 after a carriage return, and 2 in the line that follows it, which may have the length of a chunk.
     framing: u8,
     is_array: bool,
-    /// The names that it has seen of those that make an array a batch, or of the signs of compressed JSON.
+    /// The names that it has seen of those that make an array a batch.
     marks: u8,
     has_error: bool,
     has_ended: bool,
@@ -109,7 +108,7 @@ impl Scanner {
                 *self = Scanner::DONE;
                 return Some(Found::Error);
             }
-            if self.place == Place::Headers && self.marks == COMPRESSED_JSON {
+            if self.place == Place::Headers && self.depth as usize == ENCODING.len() {
                 *self = Scanner::DONE;
                 return Some(Found::Unreadable);
             }
@@ -169,12 +168,12 @@ impl Scanner {
     }
 
     fn header(&mut self, byte: u8) {
-        let [_, a, b, c, d, e, f] = self.word;
-        self.word = [a, b, c, d, e, f, byte.to_ascii_lowercase()];
         self.length = u8::from(byte == b'\n');
-        self.depth = if byte == b'\n' { 0 } else { self.depth.saturating_add(1) };
-        let is_encoding = self.depth as usize == "content-encoding:".len() && self.word == *b"coding:";
-        self.marks |= u8::from(self.word.ends_with(b"json")) | u8::from(is_encoding) << 1;
+        self.depth = match ENCODING.get(self.depth as usize) {
+            _ if byte == b'\n' => 0,
+            Some(next) if *next == byte.to_ascii_lowercase() => self.depth + 1,
+            _ => u32::MAX,
+        };
     }
 
     fn word(&self) -> &[u8] {
@@ -236,11 +235,11 @@ mod tests {
     }
 
     #[test]
-    fn only_compressed_json_is_hidden() {
+    fn only_a_compressed_body_is_hidden() {
         for (headers, expected) in [
             ("Content-Type: application/json\r\nContent-Encoding: gzip", 1),
             ("content-encoding: br\r\ncontent-type: application/graphql-response+JSON", 1),
-            ("Content-Type: text/html\r\nContent-Encoding: gzip", 0),
+            ("Content-Type: text/html\r\nContent-Encoding: gzip", 1),
             ("Content-Type: application/json\r\nTransfer-Encoding: chunked\r\nVary: Content-Encoding", 0),
         ] {
             let reply = format!("HTTP/1.1 200 OK\r\n{headers}\r\n\r\nContent-Encoding: json");

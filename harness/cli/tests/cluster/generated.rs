@@ -34,7 +34,7 @@ const GATE: [(&str, &str, &str); 7] = [
 ];
 /// Defects that were found once, and that take too long for the gate.
 const NIGHTLY: [(&str, &str, &str); 200] = [
-    ("dead_session", "1-2", "twist=suite-closes-a-dead-session provider=local"),
+    ("dead_session", "1-2", "twist=suite-closes-a-dead-session"),
     (
         "refusal_after_a_native_driver",
         "1-2",

@@ -106,7 +106,7 @@ class Handler(BaseHTTPRequestHandler):
                 lock.release()
         kind = b""
         if BUG == "compresses-errors-in-json" and body.startswith(b"{"):
-            kind = b"Content-Type: application/json\r\nContent-Encoding: gzip\r\n"
+            kind = b"Content-Encoding: gzip\r\n"
             body = gzip.compress(body)
         rest = b"Content-Length: %d\r\n\r\n%s" % (len(body), body)
         if body and "chunked" in SETTINGS:

@@ -13,7 +13,7 @@ use squall_engine::{Deployment, Error, Operation, Stop};
 use squall_facts::first_words;
 use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 
-use super::evidence::{Disturbance, Failures, Timeline, Watcher};
+use super::evidence::{Disturbance, Failures, LateRequests, Timeline, Watcher};
 use super::outcome::{Reader, Traces};
 use super::plan::{Kind, TestCommand};
 use super::reporters::Reporters;
@@ -119,7 +119,7 @@ impl Execution {
         let Some(timeline) = self.timeline.as_ref().filter(|it| it.requests() > 0) else { return false };
         // A clean-up may also ignore its errors.
         self.has_outage()
-            || timeline.exposure(None).ends_broken
+            || timeline.exposure(None).may_be_cut_short()
             || timeline.turned_away().next().is_some()
             || self.ended != Ended::Passed && self.is_broken()
     }
@@ -172,8 +172,7 @@ pub(super) struct Executor<'a> {
     reporters: Option<Reporters>,
     /// What executions have got that passed before the faults.
     usual: Mutex<Failures>,
-    /// [`Timeline::abandoned_so_far`] of the last execution on each node, or on the clients' host.
-    abandoned: Mutex<BTreeMap<Option<usize>, u64>>,
+    late: LateRequests,
     /// The commands that were cut short, and have not run undisturbed since.
     untidy: Mutex<BTreeSet<String>>,
     /// The start of the last time without faults in which each command has passed.
@@ -203,7 +202,7 @@ impl<'a> Executor<'a> {
             executions,
             reporters: None,
             usual: Mutex::default(),
-            abandoned: Mutex::default(),
+            late: LateRequests::default(),
             untidy: Mutex::default(),
             passed_since: Mutex::default(),
             hidden: Default::default(),
@@ -330,15 +329,15 @@ impl<'a> Executor<'a> {
         let is_settled = quiet_since.is_some_and(|it| {
             it.elapsed() > AFTERMATH && self.passed_since().get(&command.name) == Some(&it)
         });
-        let from = self.test.on.as_ref().map(|_| node);
         let links = self
             .reader
             .as_ref()
             // A final command is repeated after a server's error, whatever its exit code means.
             .filter(|it| it.needs_evidence() || command.kind == Kind::Finally)
-            .and_then(|_| TestLinks::of(on, from));
-        let abandoned = self.abandoned().get(&from).copied();
-        let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual(), abandoned));
+            .and_then(|_| TestLinks::of(on, self.test.on.as_ref().map(|_| node)));
+        let mark =
+            links.as_ref().map(|_| self.late.mark(&command.name).unwrap_or_else(|| self.late_requests()));
+        let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual()));
         // The checks of a client's workload refuse operations that they do not know.
         let invoked = (!self.whole.has_client() && command.kind != Kind::Control)
             .then(|| self.invoke(slot, index, node, &command.name));
@@ -348,8 +347,12 @@ impl<'a> Executor<'a> {
             result = host.run(&program, self.test.timeout()) => Some(result),
             () = cancel => None,
         };
-        let mut timeline = OptionFuture::from(watcher.map(|it| it.finish(disturbance))).await.transpose()?;
-        self.abandoned().extend(timeline.as_ref().map(|it| (from, it.abandoned_so_far)));
+        let finished = watcher.zip(mark).map(|(watcher, mark)| {
+            let count = self.late_requests();
+            self.late.set_mark(&command.name, count);
+            watcher.finish(disturbance, count.saturating_sub(mark))
+        });
+        let mut timeline = OptionFuture::from(finished).await.transpose()?;
         timeline.iter_mut().filter(|_| command.kind == Kind::Control).for_each(Timeline::trust_hidden);
         let timeline = timeline.map(Arc::new);
         let on_node = self.test.on.is_some();
@@ -449,8 +452,11 @@ impl<'a> Executor<'a> {
         self.usual.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn abandoned(&self) -> MutexGuard<'_, BTreeMap<Option<usize>, u64>> {
-        self.abandoned.lock().unwrap_or_else(PoisonError::into_inner)
+    fn late_requests(&self) -> u64 {
+        match self.test.on {
+            Some(_) => LateRequests::count(&self.on, self.nodes().into_iter().map(Some)),
+            None => LateRequests::count(&self.on, [None]),
+        }
     }
 
     fn untidy(&self) -> MutexGuard<'_, BTreeSet<String>> {

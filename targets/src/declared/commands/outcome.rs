@@ -152,7 +152,7 @@ impl Reader {
             let cause = declared.or_else(|| match &execution.timeline {
                 Some(it) => {
                     let mut seen = it.exposure(case.span.as_ref());
-                    seen.ends_broken &= !case.was_replaced;
+                    seen.ends_broken &= !case.was_replaced && !seen.may_end_in_clean_up;
                     let is_about_status = seen.ends_turned_away && suite::names_gateway_status(case);
                     let sign = if is_about_status { Sign::Outage } else { Sign::of(case) };
                     let cause = weigh(sign, seen, may_have_leftovers);

@@ -136,6 +136,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("the_source_tells_an_assertion_in_rust", evidence::the_source_tells_an_assertion_in_rust)
             .needs_program("rustc", "rustc")
             .nightly(),
+        with_redis(Test::new("a_quiet_clean_up_convicts_nobody", evidence::a_quiet_clean_up_convicts_nobody))
+            .nightly(),
         with_redis(Test::new("a_late_request_convicts_nobody", evidence::a_late_request_convicts_nobody))
             .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),

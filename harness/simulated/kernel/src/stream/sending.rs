@@ -110,7 +110,10 @@ impl Kernel {
             self.reject(file, if is_tls { tls::GRACE } else { 0 });
             return self.reject(to, 0);
         }
-        if let Some(route) = self.link(file).filter(|_| len > 0 && !self.is_deaf(to)) {
+        if len > 0 && self.is_deaf(to) {
+            // A reset answers this, but the sender may have closed its socket by then.
+            self.links.count_broken(self.link(file));
+        } else if let Some(route) = self.link(file).filter(|_| len > 0) {
             let head: [u8; http::HEAD] = self.first_bytes(to, len as u64);
             let end = &mut self.files[to].end;
             let first = end.sent - len as u64;

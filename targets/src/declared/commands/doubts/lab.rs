@@ -147,7 +147,11 @@ impl<'a> Lab<'a> {
         let has_unseen_write = doubt.earlier.iter().any(Step::may_lack_reply)
             || doubt.earlier.len() == EARLIER_MAX
             || doubt.own.may_lack_reply() && doubt.own.outages_before(case).next().is_some();
+        // A refusal does not break an idle connection as a kill does, so a repetition may clean up where the original could not.
+        let may_lack_clean_up =
+            doubt.own.has_quiet_break(Some(case)) || doubt.earlier.iter().any(|it| it.has_quiet_break(None));
         !doubt.may_have_ignored_status(case)
+            && !may_lack_clean_up
             && Sign::of(case) == Sign::Assertion
             && (!seen.is_broken || has_class || is_exact)
             && !has_unseen_write
@@ -196,7 +200,7 @@ impl<'a> Lab<'a> {
         } else if doubt.own.exposure(case).ends_turned_away {
             "its last request got a status from 500 on, 408 or 429, or one from `request-error`; if it checks for that, let its message show the status, and list that under `outage` unless it is 502, 503 or 504"
         } else if doubt.own.exposure(case).may_hide_status {
-            "its replies came over TLS, as compressed JSON, or over HTTP/2 after an error, so squall could not see whether one reported an outage"
+            "its replies came over TLS, compressed, or over HTTP/2 after an error, so squall could not see whether one reported an outage"
         } else if doubt.may_have_ignored_status(case) {
             "a status from 500 on, 408 or 429, one from `request-error`, or an error in JSON preceded it, which the test may have ignored"
         } else {

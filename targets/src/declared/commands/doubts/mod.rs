@@ -52,7 +52,7 @@ impl Doubt {
         let seen = self.own.exposure(case);
         let is_undisturbed = !seen.is_broken && self.own.outages_before(case).next().is_none();
         let is_explained = !is_check(case)
-            || seen.ends_broken
+            || seen.ends_broken && !seen.may_end_in_clean_up
             || !seen.has_answer && seen.has_traffic
             || self.own.follows_failed_clean_up(case)
             || is_undisturbed && !self.earlier.is_empty();

@@ -44,6 +44,16 @@ impl Step {
         self.timeline.may_lack_reply
     }
 
+    /// Whether it has passed something that ended on a broken connection, before `case` or else at all. A clean-up may have ignored that.
+    pub fn has_quiet_break(&self, case: Option<&Case>) -> bool {
+        let mut passed = self.cases.iter().filter(|it| it.state == State::Passed);
+        match case {
+            Some(case) => passed.any(|it| start(it) < start(case) && self.exposure(it).may_be_cut_short()),
+            None if self.cases.iter().any(|it| it.state.cause().is_some()) => false,
+            None => self.timeline.exposure(None).may_be_cut_short(),
+        }
+    }
+
     /// The cases that an outage has failed, and that may have begun before this one ended.
     pub fn outages_before(&self, case: &Case) -> impl Iterator<Item = &Case> {
         let end = case.span.as_ref().map_or(Duration::MAX, |it| it.end);

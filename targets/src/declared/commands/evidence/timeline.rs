@@ -78,8 +78,6 @@ pub(in crate::declared::commands) struct Timeline {
     pub may_lack_reply: bool,
     /// Whether a node has answered a connection that an earlier execution gave up. TCP may have delivered its request only now.
     pub has_late_request: bool,
-    /// The count of such answers at its end, since the run began.
-    pub abandoned_so_far: u64,
     /// When it has first got a reply whose status is not seen since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
 }
@@ -91,9 +89,10 @@ pub(in crate::declared::commands) struct Exposure {
     pub has_answer: bool,
     /// Whether a fault has touched a connection.
     pub is_broken: bool,
-    /// Whether no answer has arrived since the last time that one did, and none at all from another node. A stale connection does
-    /// not count after an answer, because a clean-up may have touched it when the case had already failed.
+    /// Whether no answer has arrived since the last time that one did, and none at all from another node.
     pub ends_broken: bool,
+    /// Whether it has touched a stale connection last, and had an answer since the fault. That may be a clean-up after its failure.
+    pub may_end_in_clean_up: bool,
     /// Whether that had happened earlier in the execution, which may still hold the dead connection.
     pub follows_break: bool,
     /// Whether a server has answered its last request with an error of its own, which a fault may have caused.
@@ -106,8 +105,15 @@ pub(in crate::declared::commands) struct Exposure {
     pub rests_on_json: bool,
     /// Whether the node of the last break or such error has served it since.
     pub has_got_over: bool,
-    /// Whether it or an earlier case may have got such an error over TLS or HTTP/2, or in compressed JSON.
+    /// Whether it or an earlier case may have got such an error over TLS or HTTP/2, or in a compressed reply.
     pub may_hide_status: bool,
+}
+
+impl Exposure {
+    /// Whether its last request may have been lost, as that of a clean-up which ignores errors.
+    pub fn may_be_cut_short(&self) -> bool {
+        self.ends_broken || self.may_end_in_clean_up
+    }
 }
 
 impl Timeline {
@@ -145,7 +151,8 @@ impl Timeline {
         };
         let is_clean_up = |cut: &Sample| {
             let mut since_fault = during.iter().rev().take_while(|it| !is_cut(it) || it.is_stale);
-            cut.is_stale && since_fault.any(|it| it.has_answer)
+            let is_final = during.iter().all(|it| !it.has_answer || it.time.end <= cut.time.end);
+            cut.is_stale && is_final && since_fault.any(|it| it.has_answer)
         };
         let is_turned_away =
             |it: &Sample| it.harm.as_deref() == Some(&Harm::TurnedAway) || it.has_usual_error;
@@ -168,7 +175,8 @@ impl Timeline {
             has_traffic: !during.is_empty(),
             has_answer: during.iter().any(|it| it.has_answer),
             is_broken: disturbed().next().is_some(),
-            ends_broken: during.iter().rfind(is_cut).is_some_and(|it| is_last(it) && !is_clean_up(it)),
+            ends_broken: during.iter().rfind(is_cut).is_some_and(is_last),
+            may_end_in_clean_up: during.iter().rfind(is_cut).is_some_and(is_clean_up),
             follows_break: before.iter().any(|it| it.harm.is_some()),
             ends_turned_away,
             is_turned_away: during.iter().any(is_turned_away),
@@ -292,10 +300,11 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_connection_ends_a_case_broken_only_if_no_answer_has_followed_the_fault() {
-        for (events, expected) in [("aAS", true), ("SS", true), ("aAaS", false), ("aS", false), ("aSA", true)]
+    fn a_stale_connection_may_be_a_clean_up_only_if_an_answer_has_followed_the_fault() {
+        for (events, expected) in
+            [("aAS", false), ("SS", false), ("aAaS", true), ("aS", true), ("aSA", false), ("aSa", false)]
         {
-            assert_eq!(exposure(events, 0..9).ends_broken, expected, "{events}");
+            assert_eq!(exposure(events, 0..9).may_end_in_clean_up, expected, "{events}");
         }
     }
 

@@ -28,10 +28,6 @@ struct Peer {
     is_turning_away: bool,
 }
 
-fn abandoned_so_far(peers: &[Peer]) -> u64 {
-    peers.iter().map(|peer| peer.reading.abandoned).sum()
-}
-
 pub(in crate::declared::commands) struct Watcher<'a> {
     on: &'a Deployment,
     links: TestLinks<'a>,
@@ -44,14 +40,7 @@ pub(in crate::declared::commands) struct Watcher<'a> {
 }
 
 impl<'a> Watcher<'a> {
-    /// `abandoned` is [`Timeline::abandoned_so_far`] of the host's last execution.
-    pub fn new(
-        on: &'a Deployment,
-        links: TestLinks<'a>,
-        host: &dyn Node,
-        usual: Failures,
-        abandoned: Option<u64>,
-    ) -> Self {
+    pub fn new(on: &'a Deployment, links: TestLinks<'a>, host: &dyn Node, usual: Failures) -> Self {
         let peer = |&node: &usize| Peer {
             node,
             reading: links.read(node),
@@ -62,10 +51,7 @@ impl<'a> Watcher<'a> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64;
         let offset = host.clock().map_or(0, |clock| clock.read().offset_nanos);
         let peers = Vec::from_iter(links.nodes.iter().map(peer));
-        // A late request that arrives in the pause before this execution changes its data too.
-        let abandoned = abandoned.map_or(0, |earlier| abandoned_so_far(&peers).saturating_sub(earlier));
         let timeline = Timeline {
-            failures: Failures { abandoned, ..Failures::default() },
             margin: if host.has_virtual_time() { VIRTUAL_MARGIN } else { REAL_MARGIN },
             epoch: Duration::from_nanos(now.saturating_add_signed(offset)),
             ..Timeline::default()
@@ -124,8 +110,7 @@ impl<'a> Watcher<'a> {
             self.requests += requests;
             let (now, then) = (new.statuses, old.statuses);
             let (outages, errors) = (now.outages - then.outages, now.errors - then.errors);
-            let (resets, abandoned) = (new.resets - old.resets, new.abandoned - old.abandoned);
-            let failures = Failures { resets, abandoned, outages, errors };
+            let failures = Failures { resets: new.resets - old.resets, abandoned: 0, outages, errors };
             self.timeline.failures = self.timeline.failures.with(failures, u64::saturating_add);
             let (outages, errors) = (outages > 0, errors > 0);
             let has_server_error = (outages || errors) && self.on.was_harmed();
@@ -180,10 +165,11 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    pub async fn finish(mut self, disturbance: &Disturbance) -> Result<Timeline, Error> {
+    /// `abandoned` is what [`super::LateRequests`] has counted for it.
+    pub async fn finish(mut self, disturbance: &Disturbance, abandoned: u64) -> Result<Timeline, Error> {
         self.look();
         self.timeline.compare_errors(self.usual);
-        self.timeline.abandoned_so_far = abandoned_so_far(&self.peers);
+        self.timeline.failures.abandoned = abandoned;
         let is_unusual = self.timeline.failures.abandoned > self.usual.abandoned;
         self.timeline.has_late_request = is_unusual && self.on.was_harmed() && !self.timeline.is_harmed();
         if disturbance.has_begun() {

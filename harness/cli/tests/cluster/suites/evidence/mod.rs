@@ -98,6 +98,18 @@ pub fn a_late_request_convicts_nobody() {
     }
 }
 
+pub fn a_quiet_clean_up_convicts_nobody() {
+    for case in ["test_asks_before_the_kill", "test_asks_after_the_kill"] {
+        let target = format!(
+            "name: t\nroles: {{db: redis}}\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.ClearsRedisQuietly.{case}], pause: 10ms}}"
+        );
+        let project =
+            Project::new(&[("target.yaml", &target), ("test_list.py", include_str!("test_list.py"))]);
+        let keys = "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 200ms, fault: kill}";
+        expect(&mut project.campaign("simulated", keys), 0, &["2 != 1"]);
+    }
+}
+
 pub fn lost_data_never_passes() {
     run(
         "simulated",

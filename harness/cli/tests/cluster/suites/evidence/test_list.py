@@ -160,6 +160,31 @@ class TidiesRedis(unittest.TestCase):
                 time.sleep(0.1)
 
 
+class ClearsRedisQuietly(unittest.TestCase):
+    """Its clean-up ignores that a kill has broken its idle connection, and so leaves an item for the next execution."""
+
+    def ask(self, request):
+        with socket.create_connection(("db", 6379), 1) as peer:
+            peer.sendall(request + b"\r\n")
+            return int(peer.recv(99)[1:])
+
+    def setUp(self):
+        self.session = socket.create_connection(("db", 6379), 1)
+
+    def tearDown(self):
+        with contextlib.suppress(OSError), self.session:
+            self.session.sendall(b"DEL cart\r\n")
+            self.session.recv(99)
+
+    def test_asks_before_the_kill(self):
+        self.assertEqual(self.ask(b"INCR cart"), 1)
+        time.sleep(1.5)
+
+    def test_asks_after_the_kill(self):
+        self.test_asks_before_the_kill()
+        self.assertEqual(self.ask(b"EXISTS cart"), 1)
+
+
 class StartsSlowly(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

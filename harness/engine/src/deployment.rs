@@ -125,6 +125,11 @@ pub struct Deployment {
     pub(crate) told: crate::watch::commands::Told,
 }
 
+/// The description of an active fault begins with its name.
+fn has_trait(description: &str, wanted: Trait) -> bool {
+    description.split_once(':').is_some_and(|(kind, _)| wanted.is_of(kind))
+}
+
 /// Undoes a fault that the harness does not track itself, such as one injected by a command.
 #[async_trait::async_trait]
 pub trait Undo: Send + Sync + std::fmt::Debug {
@@ -752,9 +757,14 @@ impl Deployment {
             Some(description) => active.insert(id, description),
             None => active.remove(&id),
         };
-        // A description begins with the fault's name.
-        let is_mild = |it: &String| it.split_once(':').is_some_and(|(kind, _)| Trait::Mild.is_of(kind));
-        self.quiet.set(active.values().all(is_mild));
+        self.quiet.set(active.values().all(|it| has_trait(it, Trait::Mild)));
+    }
+
+    /// Whether an active fault acts on single connections, which the counters of links do not show.
+    #[doc(hidden)]
+    pub fn has_fault_on_connections(&self) -> bool {
+        let active = self.active.read().unwrap_or_else(PoisonError::into_inner);
+        active.values().any(|it| has_trait(it, Trait::Connections))
     }
 
     /// A node's name.

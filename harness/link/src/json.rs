@@ -5,6 +5,8 @@ const WORD: usize = 7;
 /// Either `jsonrpc`, or both `data` and `errors`.
 const BATCH: u8 = 3;
 const ENCODING: &[u8] = b"content-encoding:";
+/// The header has a value other than `identity`.
+const ENCODED: u32 = ENCODING.len() as u32 + 1;
 
 /// What ends the reading of a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +110,7 @@ impl Scanner {
                 *self = Scanner::DONE;
                 return Some(Found::Error);
             }
-            if self.place == Place::Headers && self.depth as usize == ENCODING.len() {
+            if self.place == Place::Headers && self.depth == ENCODED {
                 *self = Scanner::DONE;
                 return Some(Found::Unreadable);
             }
@@ -172,7 +174,9 @@ impl Scanner {
         self.depth = match ENCODING.get(self.depth as usize) {
             _ if byte == b'\n' => 0,
             Some(next) if *next == byte.to_ascii_lowercase() => self.depth + 1,
-            _ => u32::MAX,
+            None if self.depth + 1 == ENCODED && byte == b' ' => self.depth,
+            None if self.depth + 1 == ENCODED && !b"iI\r".contains(&byte) => ENCODED,
+            _ => ENCODED + 1,
         };
     }
 
@@ -239,6 +243,7 @@ mod tests {
         for (headers, expected) in [
             ("Content-Type: application/json\r\nContent-Encoding: gzip", 1),
             ("content-encoding: br\r\ncontent-type: application/graphql-response+JSON", 1),
+            ("Content-Encoding: identity", 0),
             ("Content-Type: text/html\r\nContent-Encoding: gzip", 1),
             ("Content-Type: application/json\r\nTransfer-Encoding: chunked\r\nVary: Content-Encoding", 0),
         ] {

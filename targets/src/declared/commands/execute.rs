@@ -335,8 +335,9 @@ impl<'a> Executor<'a> {
             // A final command is repeated after a server's error, whatever its exit code means.
             .filter(|it| it.needs_evidence() || command.kind == Kind::Finally)
             .and_then(|_| TestLinks::of(on, self.test.on.as_ref().map(|_| node)));
-        let mark =
-            links.as_ref().map(|_| self.late.mark(&command.name).unwrap_or_else(|| self.late_requests()));
+        let mark = links
+            .as_ref()
+            .map(|_| self.late.mark(&command.name).unwrap_or_else(|| (self.late_requests(), false)));
         let mut watcher = links.map(|links| Watcher::new(on, links, host, *self.usual()));
         // The checks of a client's workload refuse operations that they do not know.
         let invoked = (!self.whole.has_client() && command.kind != Kind::Control)
@@ -347,10 +348,11 @@ impl<'a> Executor<'a> {
             result = host.run(&program, self.test.timeout()) => Some(result),
             () = cancel => None,
         };
-        let finished = watcher.zip(mark).map(|(watcher, mark)| {
+        let finished = watcher.zip(mark).map(async |(watcher, (mark, follows_late))| {
             let count = self.late_requests();
-            self.late.set_mark(&command.name, count);
-            watcher.finish(disturbance, count.saturating_sub(mark))
+            let timeline = watcher.finish(disturbance, count.saturating_sub(mark), follows_late).await?;
+            self.late.set_mark(&command.name, (count, timeline.has_late_request));
+            Ok::<_, Error>(timeline)
         });
         let mut timeline = OptionFuture::from(finished).await.transpose()?;
         timeline.iter_mut().filter(|_| command.kind == Kind::Control).for_each(Timeline::trust_hidden);

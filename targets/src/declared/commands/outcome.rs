@@ -163,7 +163,7 @@ impl Reader {
                         || is_about_status && suite::names_refusal(case)
                         || is_only_in_words;
                     case.is_presumed_outage = cause == Some(Cause::Outage) && may_be_more && seen.has_answer;
-                    let is_late = cause == Some(Cause::WrongAnswer) && it.has_late_request;
+                    let is_late = cause == Some(Cause::WrongAnswer) && it.may_see_late_request;
                     has_late_request |= is_late;
                     if is_late { Some(Cause::Unclear) } else { cause }
                 }

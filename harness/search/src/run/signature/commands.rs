@@ -28,12 +28,22 @@ pub(super) fn test_cases(entries: &[&str]) -> Vec<String> {
     names.into_iter().chain(new.iter().map(|line| format!("{CIRCUMSTANCE}{line}"))).collect()
 }
 
-/// A message without Python's literals of binary data, and without other words that have some.
+/// A message without binary data. Of Python's literals only the parts with several words stay, which are hardly chance.
 fn without_binary(message: &str) -> String {
     static BYTES: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r#"\bb('(\\.|[^'\\])*'?|"(\\.|[^"\\])*"?)"#).expect("a valid pattern"));
-    let rest = BYTES.replace_all(message, |it: &Captures<'_>| {
-        if it[0].contains(ESCAPED_BYTE) { String::new() } else { it[0].to_owned() }
+    static ESCAPE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r#"\\(x..|.)|^b?['"]|['"]$"#).expect("a valid pattern"));
+    static PHRASE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new("(?i)[a-z]{2} [a-z]{2}").expect("a valid pattern"));
+    let rest = BYTES.replace_all(message, |it: &Captures<'_>| match it[0].contains(ESCAPED_BYTE) {
+        true => format!(
+            " b'{}'",
+            Vec::from_iter(ESCAPE.split(&it[0]).filter(|part| PHRASE.is_match(part)))
+                .join(" ")
+                .replace('\'', "")
+        ),
+        false => it[0].to_owned(),
     });
     // Its quotes stay, because they may begin or end a sentence.
     let plain = |word: &str| match word.contains(ESCAPED_BYTE) {

@@ -226,10 +226,19 @@ fn each_further_line_and_quoted_sentence_of_a_failure_is_a_case() {
 fn binary_data_is_no_part_of_a_case() {
     let cases = test_cases(&[
         "read\nassert b'k\\xdc\\' ab' == b'' : the receipt is corrupt",
-        "+\n- (b'\\xdc\\xed ab cd ef'",
+        "+\n- (b'\\xdc\\xed a b c'",
+        "+\nb'the order of \\xe2\\x80\\x9ctea\\xe2\\x80\\x9d was charged twice'",
         "+\nError: ['the page is torn: \\xdc\\xed']",
     ]);
-    assert_eq!(cases, ["read-assert-the-receipt-is-corrupt", "+the-page-is-torn", "+error"]);
+    assert_eq!(
+        cases,
+        [
+            "read-assert-the-receipt-is-corrupt",
+            "+the-order-of-was-charged-twice",
+            "+the-page-is-torn",
+            "+error"
+        ]
+    );
 }
 
 #[test]

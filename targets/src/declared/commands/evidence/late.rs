@@ -9,8 +9,8 @@ use squall_engine::described::TestLinks;
 /// A late request changes the data that a command's next execution finds, wherever that runs, and whatever runs in between.
 #[derive(Default)]
 pub(in crate::declared::commands) struct LateRequests {
-    /// The count at the last end of each command.
-    marks: Mutex<BTreeMap<String, u64>>,
+    /// The count at the last end of each command, and whether that execution had a late request.
+    marks: Mutex<BTreeMap<String, (u64, bool)>>,
 }
 
 impl LateRequests {
@@ -21,15 +21,15 @@ impl LateRequests {
         hosts.into_iter().filter_map(|host| TestLinks::of(on, host)).map(of_host).sum()
     }
 
-    pub fn mark(&self, command: &str) -> Option<u64> {
+    pub fn mark(&self, command: &str) -> Option<(u64, bool)> {
         self.marks().get(command).copied()
     }
 
-    pub fn set_mark(&self, command: &str, count: u64) {
-        self.marks().insert(command.to_owned(), count);
+    pub fn set_mark(&self, command: &str, mark: (u64, bool)) {
+        self.marks().insert(command.to_owned(), mark);
     }
 
-    fn marks(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
+    fn marks(&self) -> MutexGuard<'_, BTreeMap<String, (u64, bool)>> {
         self.marks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

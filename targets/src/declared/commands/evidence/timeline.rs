@@ -28,7 +28,7 @@ pub(super) struct Sample {
     pub requests: u64,
     pub has_answer: bool,
     pub harm: Option<Box<Harm>>,
-    /// Whether that is a reset without an active fault, as of a connection that an earlier one has left dead.
+    /// Whether that is a reset that no active fault explains, as of a connection that an earlier one has left dead, or that the node has closed.
     pub is_stale: bool,
     /// Whether it has got a server's error of a kind that the suite also gets without faults. That may be an outage too.
     pub has_usual_error: bool,
@@ -78,6 +78,8 @@ pub(in crate::declared::commands) struct Timeline {
     pub may_lack_reply: bool,
     /// Whether a node has answered a connection that an earlier execution gave up. TCP may have delivered its request only now.
     pub has_late_request: bool,
+    /// Whether nothing but such a request has disturbed it. One during the last execution may have come after the case that it concerns.
+    pub may_see_late_request: bool,
     /// When it has first got a reply whose status is not seen since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
 }

@@ -101,8 +101,13 @@ impl<'a> Watcher<'a> {
             let (requests, has_answer) = (new.requests - old.requests, new.answers > old.answers);
             let was_killed = std::mem::replace(kills, self.on.kills(*node)) != *kills;
             let is_alive = !was_killed && new.resets == old.resets;
-            let is_stale =
-                harm.is_some() && !was_killed && !self.on.signals.has_fault() && new.hindered == old.hindered;
+            let is_touched = || {
+                was_killed
+                    || new.hindered > old.hindered
+                    || !self.on.is_free(*node)
+                    || self.on.has_fault_on_connections()
+            };
+            let is_stale = harm.is_some() && !is_touched();
             self.timeline.may_lack_reply |=
                 new.resets > old.resets && (*is_used || requests > 0) && self.on.is_free(*node);
             *is_used = is_alive && (*is_used || requests > 0 || has_answer);
@@ -165,13 +170,19 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// `abandoned` is what [`super::LateRequests`] has counted for it.
-    pub async fn finish(mut self, disturbance: &Disturbance, abandoned: u64) -> Result<Timeline, Error> {
+    /// `abandoned` is what [`super::LateRequests`] has counted for it, and `follows_late` whether the last execution had a late request.
+    pub async fn finish(
+        mut self,
+        disturbance: &Disturbance,
+        abandoned: u64,
+        follows_late: bool,
+    ) -> Result<Timeline, Error> {
         self.look();
         self.timeline.compare_errors(self.usual);
         self.timeline.failures.abandoned = abandoned;
-        let is_unusual = self.timeline.failures.abandoned > self.usual.abandoned;
-        self.timeline.has_late_request = is_unusual && self.on.was_harmed() && !self.timeline.is_harmed();
+        self.timeline.has_late_request = abandoned > self.usual.abandoned && self.on.was_harmed();
+        self.timeline.may_see_late_request =
+            (self.timeline.has_late_request || follows_late) && !self.timeline.is_harmed();
         if disturbance.has_begun() {
             self.links.disturb(&[]).await?;
         }

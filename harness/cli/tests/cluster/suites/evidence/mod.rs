@@ -145,6 +145,8 @@ pub fn a_dead_session_excuses_nothing() {
     let kill = "time_limit: 6s\nschedule: {at: 700ms, for: 300ms, every: 2700ms, fault: kill}";
     run("local", ["ClosesADeadSession", "forgets", ""], kill, 2, &["cannot tell", "KeyError"]);
     run("local", ["ClosesADeadSession", "none", ""], kill, 0, &[]);
+    let beside = "time_limit: 6s\nschedule:\n  - {at: 700ms, for: 300ms, every: 2700ms, fault: kill}\n  - {at: 0s, for: 6s, fault: clock}";
+    run("simulated", ["ClosesADeadSession", "forgets", ""], beside, 2, &["cannot tell", "KeyError"]);
 }
 
 /// The messages do not show the status, so only the traffic tells of the outage behind the front.

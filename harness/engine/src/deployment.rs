@@ -764,7 +764,7 @@ impl Deployment {
     #[doc(hidden)]
     pub fn has_fault_on_connections(&self) -> bool {
         let active = self.active.read().unwrap_or_else(PoisonError::into_inner);
-        active.values().any(|it| has_trait(it, Trait::Connections))
+        active.values().any(|it| has_trait(it, Trait::Connections) && !has_trait(it, Trait::Lookups))
     }
 
     /// A node's name.

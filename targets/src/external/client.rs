@@ -8,7 +8,7 @@ use squall_engine::{Completion, Error, Operation, Outcome};
 
 use super::message::{Open, Question};
 use super::program::{Program, Reply};
-use super::unbound::UnboundTraffic;
+use super::unbound::{UnboundTraffic, Watch};
 
 /// One process's handle to a possibly shared client program.
 #[derive(Debug)]
@@ -62,14 +62,17 @@ impl Client for ExternalClient {
     }
 
     async fn invoke(&mut self, op: &Operation) -> Completion {
-        let unbound = self.unbound.as_ref().filter(|_| !op.read_only).map(|it| (it, it.mark()));
+        // A read counts as failed anyway, but its traffic is not that of the other functions.
+        let is_own = self.program.own.is_some() && !op.read_only;
+        let watch = self.unbound.as_ref().map(|it| it.watch(&op.f, is_own));
         match self.program.ask(self.process, &Question::Invoke(op)).await {
             Reply::Ok(value, meta) => {
+                watch.into_iter().for_each(Watch::succeed);
                 Completion { outcome: Outcome::Ok(value.unwrap_or_else(|| op.value.clone())), meta }
             }
             Reply::Fail(mut meta, failure) => {
                 self.usable = !failure.closed;
-                if failure.refused && unbound.is_some_and(|(it, mark)| it.has_passed_since(mark)) {
+                if failure.refused && !op.read_only && watch.is_some_and(|it| !it.refuse()) {
                     meta.row = Some("refused-beside-other-traffic".into());
                     return Completion { outcome: Outcome::Info, meta: Some(meta) };
                 }

@@ -119,7 +119,8 @@ impl Execution {
         let Some(timeline) = self.timeline.as_ref().filter(|it| it.requests() > 0) else { return false };
         // A clean-up may also ignore its errors.
         self.has_outage()
-            || timeline.exposure(None).may_be_cut_short()
+            || timeline.exposure(None).ends_broken
+            || timeline.has_lost_request(Duration::MAX)
             || timeline.turned_away().next().is_some()
             || self.ended != Ended::Passed && self.is_broken()
     }

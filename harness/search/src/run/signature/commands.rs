@@ -36,6 +36,9 @@ fn without_binary(message: &str) -> String {
         LazyLock::new(|| Regex::new(r#"\\(x..|.)|^b?['"]|['"]$"#).expect("a valid pattern"));
     static PHRASE: LazyLock<Regex> =
         LazyLock::new(|| Regex::new("(?i)[a-z]{2} [a-z]{2}").expect("a valid pattern"));
+    static KEPT: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"\\x1b\[[\d;]*m|\\x..|([\[\]{}'"]|[A-Za-z]{4,})"#).expect("a valid pattern")
+    });
     let rest = BYTES.replace_all(message, |it: &Captures<'_>| match it[0].contains(ESCAPED_BYTE) {
         true => format!(
             " b'{}'",
@@ -45,9 +48,9 @@ fn without_binary(message: &str) -> String {
         ),
         false => it[0].to_owned(),
     });
-    // Its quotes stay, because they may begin or end a sentence.
+    // A word keeps its quotes, which may begin or end a sentence, and what is too long to be chance.
     let plain = |word: &str| match word.contains(ESCAPED_BYTE) {
-        true => String::from_iter(word.matches(['\'', '"'])),
+        true => String::from_iter(KEPT.captures_iter(word).filter_map(|it| Some(it.get(1)?.as_str()))),
         false => word.to_owned(),
     };
     Vec::from_iter(rest.split(' ').map(plain)).join(" ")

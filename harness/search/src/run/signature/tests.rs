@@ -228,7 +228,7 @@ fn binary_data_is_no_part_of_a_case() {
         "read\nassert b'k\\xdc\\' ab' == b'' : the receipt is corrupt",
         "+\n- (b'\\xdc\\xed a b c'",
         "+\nb'the order of \\xe2\\x80\\x9ctea\\xe2\\x80\\x9d was charged twice'",
-        "+\nError: ['the page is torn: \\xdc\\xed']",
+        "+\nError: ['the page is torn: \\xdc\\xed', '\\x1b[31morder charged twice\\x1b[0m']",
     ]);
     assert_eq!(
         cases,
@@ -236,6 +236,7 @@ fn binary_data_is_no_part_of_a_case() {
             "read-assert-the-receipt-is-corrupt",
             "+the-order-of-was-charged-twice",
             "+the-page-is-torn",
+            "+order-charged-twice",
             "+error"
         ]
     );

@@ -44,13 +44,15 @@ impl Step {
         self.timeline.may_lack_reply
     }
 
-    /// Whether it has passed something that ended on a broken connection, before `case` or else at all. A clean-up may have ignored that.
+    /// Whether a clean-up may have ignored a broken connection, before `case` or else at all.
     pub fn has_quiet_break(&self, case: Option<&Case>) -> bool {
-        let mut passed = self.cases.iter().filter(|it| it.state == State::Passed);
+        let has_passed = self.cases.iter().all(|it| it.state.cause().is_none());
         match case {
-            Some(case) => passed.any(|it| start(it) < start(case) && self.exposure(it).may_be_cut_short()),
-            None if self.cases.iter().any(|it| it.state.cause().is_some()) => false,
-            None => self.timeline.exposure(None).may_be_cut_short(),
+            Some(case) => self.timeline.has_lost_request(self.timeline.time_of(case.span.as_ref()).start),
+            None => {
+                self.timeline.has_lost_request(Duration::MAX)
+                    || has_passed && self.timeline.exposure(None).ends_broken
+            }
         }
     }
 

@@ -78,7 +78,7 @@ pub(in crate::declared::commands) struct Timeline {
     pub may_lack_reply: bool,
     /// Whether a node has answered a connection that an earlier execution gave up. TCP may have delivered its request only now.
     pub has_late_request: bool,
-    /// Whether nothing but such a request has disturbed it. One during the last execution may have come after the case that it concerns.
+    /// The same, also for the last execution, in which it may have come after the case that it concerns.
     pub may_see_late_request: bool,
     /// When it has first got a reply whose status is not seen since the faults began. That may have reported an outage.
     pub(super) first_hidden_status: Option<Duration>,
@@ -109,13 +109,6 @@ pub(in crate::declared::commands) struct Exposure {
     pub has_got_over: bool,
     /// Whether it or an earlier case may have got such an error over TLS or HTTP/2, or in a compressed reply.
     pub may_hide_status: bool,
-}
-
-impl Exposure {
-    /// Whether its last request may have been lost, as that of a clean-up which ignores errors.
-    pub fn may_be_cut_short(&self) -> bool {
-        self.ends_broken || self.may_end_in_clean_up
-    }
 }
 
 impl Timeline {
@@ -184,6 +177,15 @@ impl Timeline {
             is_turned_away: during.iter().any(is_turned_away),
             may_hide_status: self.first_hidden_status.is_some_and(|it| it <= time.end),
         }
+    }
+
+    /// Whether it has sent a request into a dead connection before this time. Unlike a refusal, the test may not have noticed.
+    pub fn has_lost_request(&self, until: Duration) -> bool {
+        let mut samples = self.samples.iter().take_while(|it| it.time.start <= until).enumerate();
+        samples.any(|(at, it)| {
+            let before = self.samples[..at].iter().rfind(|other| other.node == it.node);
+            it.is_stale && (it.requests > 0 || before.is_some_and(|it| it.requests > 0 && !it.has_answer))
+        })
     }
 
     /// The bytes of all its requests.

@@ -102,12 +102,12 @@ impl<'a> Watcher<'a> {
             let was_killed = std::mem::replace(kills, self.on.kills(*node)) != *kills;
             let is_alive = !was_killed && new.resets == old.resets;
             let is_touched = || {
-                was_killed
-                    || new.hindered > old.hindered
-                    || !self.on.is_free(*node)
-                    || self.on.has_fault_on_connections()
+                let is_cut = self.links.policies(*node).iter().any(|it| it.down || it.half_open || it.reset);
+                // Such a fault may be on another link, and a test that has resets anyway does not tell.
+                let may_be_hit = self.on.has_fault_on_connections() && self.usual.resets == 0;
+                was_killed || is_cut || may_be_hit || !self.on.is_free(*node)
             };
-            let is_stale = harm.is_some() && !is_touched();
+            let is_stale = harm.as_deref() == Some(&Harm::Reset) && !is_touched();
             self.timeline.may_lack_reply |=
                 new.resets > old.resets && (*is_used || requests > 0) && self.on.is_free(*node);
             *is_used = is_alive && (*is_used || requests > 0 || has_answer);
@@ -181,8 +181,7 @@ impl<'a> Watcher<'a> {
         self.timeline.compare_errors(self.usual);
         self.timeline.failures.abandoned = abandoned;
         self.timeline.has_late_request = abandoned > self.usual.abandoned && self.on.was_harmed();
-        self.timeline.may_see_late_request =
-            (self.timeline.has_late_request || follows_late) && !self.timeline.is_harmed();
+        self.timeline.may_see_late_request = self.timeline.has_late_request || follows_late;
         if disturbance.has_begun() {
             self.links.disturb(&[]).await?;
         }

@@ -99,7 +99,11 @@ pub fn a_late_request_convicts_nobody() {
 }
 
 pub fn a_quiet_clean_up_convicts_nobody() {
-    for case in ["test_asks_before_the_kill", "test_asks_after_the_kill"] {
+    for case in [
+        "test_asks_before_the_kill",
+        "test_asks_after_the_kill",
+        "test_asks_before_the_kill, test_list.PingsRedis",
+    ] {
         let target = format!(
             "name: t\nroles: {{db: redis}}\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.ClearsRedisQuietly.{case}], pause: 10ms}}"
         );

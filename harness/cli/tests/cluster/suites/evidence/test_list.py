@@ -185,6 +185,11 @@ class ClearsRedisQuietly(unittest.TestCase):
         self.assertEqual(self.ask(b"EXISTS cart"), 1)
 
 
+class PingsRedis(unittest.TestCase):
+    def test_pings(self):
+        self.assertEqual(ClearsRedisQuietly().ask(b"EXISTS nothing"), 0)
+
+
 class StartsSlowly(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -103,6 +103,11 @@ fn simulated_time() -> Vec<Test> {
         Test::new("the_first_anomaly_can_end_a_run", runs::anomalies_can_end_a_run),
         Test::new("an_interrupted_hunt_is_gone_on_with", simulated::an_interrupted_hunt_is_gone_on_with),
         Test::new("what_is_not_simulated_is_refused", simulated::what_is_not_simulated_is_refused),
+        clusters(
+            "a_hunt_moves_to_local_for_an_unsupported_call",
+            simulated::a_hunt_moves_to_local_if_the_start_needs_an_unsupported_call,
+        )
+        .nightly(),
     ]
 }
 

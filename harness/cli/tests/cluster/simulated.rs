@@ -272,6 +272,16 @@ pub fn an_interrupted_hunt_is_gone_on_with() {
 const NEEDS_A_QUEUE: &str = "{name: queue, ports: {client: 7000}, promises: linearizable, ready: {port: client},
   supports: [counter.add, counter.read], programs: [{name: server, command: [ipcmk, --queue]}], client: {command: [cat]}}";
 
+pub fn a_hunt_moves_to_local_if_the_start_needs_an_unsupported_call() {
+    let store = store();
+    let target = "{name: t, ready: {command: [test, -f, up]}, vary: {nodes: [1]}, \
+        programs: [{name: a, command: 'ipcmk --queue && touch up && exec sleep 900'}]}";
+    std::fs::write(store.path().join("t.yaml"), target).expect("the target can be written");
+    let options = ["--seeds", "1", "--faults", "kill", "--no-harms", "--format", "json"];
+    let done = finish(squall().current_dir(store.path()).args(["hunt", "t.yaml"]).args(options));
+    assert!(done.code == Some(0) && done.stderr.contains("the simulation cannot be used"), "{}", done.stderr);
+}
+
 pub fn an_unsupported_call_is_named() {
     const NAMED: &str = "not simulated: msgget, called by ipcmk on n1";
     let store = store();

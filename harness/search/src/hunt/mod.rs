@@ -173,8 +173,11 @@ impl<'a> Hunt<'a> {
             self.fallback = None;
         }
         let mut summary = self.search(options, &known, &from, stop, observer).await?;
-        if summary.exit == Exit::Broken
-            && summary.tally.broke == summary.seeds
+        // A run whose start fails for a call that is not simulated is unknown, and not broken.
+        let lacks_call = summary.exit == Exit::Unknown
+            && summary.tally.are_all_unusable(&summary.report)
+            && summary.report.evidence.starts.values().all(|(started, _)| *started == 0);
+        if (lacks_call || summary.exit == Exit::Broken && summary.tally.broke == summary.seeds)
             // An earlier hunt was simulated, and only a simulation can retry what it has left open.
             && summary.report.evidence.unretried.is_empty()
             && let Some(problem) = summary.problems.first()

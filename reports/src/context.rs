@@ -148,8 +148,10 @@ pub(crate) fn circumstances(anomaly: &Anomaly) -> Option<String> {
     Some(Vec::from_iter(sentences).join(" ")).filter(|text| !text.is_empty())
 }
 
-/// Says on which file systems a finding can happen, if a simulated power failure discarded data in its run.
+/// Says where the files of a run with a finding may differ from those on a real machine.
 pub(crate) fn file_systems(run: &RunResult) -> Option<&'static str> {
+    const TIMES: &str = "On `local` the times of files do not follow a node's clock. If the program compares the two, repeat this \
+        in a simulation, or without `clock`.";
     const NOTE: &str = "A simulated power failure discarded unsynced data. ext4 (data=ordered) and XFS can lose the \
         same data, with three known exceptions: ext4 usually keeps a file that was renamed over another, and both keep a \
         file that was truncated and written again, and may keep a length that was set after an unsynced write.";
@@ -159,7 +161,8 @@ pub(crate) fn file_systems(run: &RunResult) -> Option<&'static str> {
         .iter()
         .map(|fault| Measured::read(&fault.evidence))
         .flat_map(|it| [it.discarded_bytes, it.discarded_names]);
-    (found && discarded.any(|count| count > Some(0))).then_some(NOTE)
+    let has_clock = run.hash.is_none() && run.faults.iter().any(|fault| fault.kind == "clock");
+    discarded.any(|count| count > Some(0)).then_some(NOTE).or(has_clock.then_some(TIMES)).filter(|_| found)
 }
 
 #[cfg(test)]

@@ -54,7 +54,10 @@ impl Part {
         let line = text.lines().find(|l| !l.trim().is_empty()).filter(|_| output.status.success());
         let line = line.ok_or_else(|| {
             let (said, how) = (one_line(&text), self.how_to_install());
-            Error::Missing(format!("`{shown}` did not print a version ({}): {said}{how}", output.status))
+            let status = output.status;
+            Error::Missing(format!(
+                "`{shown}` did not print a version and exit with 0 ({status}): {said}{how}"
+            ))
         })?;
         Ok(Some(one_line(line)))
     }

@@ -56,9 +56,7 @@ class Node {
       await once(socket, "connect");
     } catch (cause) {
       const text = `no connection to ${this.name}: ${describe(cause)}`;
-      throw attempt?.connected
-        ? new Info(text)
-        : refusal(text);
+      throw attempt?.connected ? new Info(text) : refusal(text);
     } finally {
       clearTimeout(timer);
       if (attempt) attempt.pending--;

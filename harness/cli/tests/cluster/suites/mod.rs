@@ -138,6 +138,11 @@ pub fn tests() -> Vec<Test> {
             .nightly(),
         with_redis(Test::new("a_quiet_clean_up_convicts_nobody", evidence::a_quiet_clean_up_convicts_nobody))
             .nightly(),
+        with_redis(Test::new(
+            "other_traffic_leaves_a_refusal_certain",
+            evidence::the_traffic_of_another_function_leaves_a_refusal_certain,
+        ))
+        .nightly(),
         with_redis(Test::new("a_late_request_convicts_nobody", evidence::a_late_request_convicts_nobody))
             .nightly(),
         Test::new("a_suite_that_has_seen_lost_data_never_passes", evidence::lost_data_never_passes),

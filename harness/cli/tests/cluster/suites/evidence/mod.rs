@@ -99,10 +99,10 @@ pub fn a_late_request_convicts_nobody() {
 }
 
 pub fn a_quiet_clean_up_convicts_nobody() {
-    for case in [
-        "test_asks_before_the_kill",
-        "test_asks_after_the_kill",
-        "test_asks_before_the_kill, test_list.PingsRedis",
+    for (case, code) in [
+        ("test_asks_before_the_kill", 0),
+        ("test_asks_after_the_kill", 0),
+        ("test_asks_before_the_kill, test_list.PingsRedis", 2),
     ] {
         let target = format!(
             "name: t\nroles: {{db: redis}}\ntest: {{workload: [{PYTHON}, -m, unittest, test_list.ClearsRedisQuietly.{case}], pause: 10ms}}"
@@ -110,8 +110,17 @@ pub fn a_quiet_clean_up_convicts_nobody() {
         let project =
             Project::new(&[("target.yaml", &target), ("test_list.py", include_str!("test_list.py"))]);
         let keys = "targets: [target.yaml]\ntime_limit: 5s\nschedule: {at: 500ms, for: 200ms, fault: kill}";
-        expect(&mut project.campaign("simulated", keys), 0, &["2 != 1"]);
+        expect(&mut project.campaign("simulated", keys), code, &["2 != 1"]);
     }
+}
+
+pub fn the_traffic_of_another_function_leaves_a_refusal_certain() {
+    let target = format!(
+        "name: t\nroles: {{db: {{system: redis, clients: true}}, web: redis}}\nclient: {{command: [{PYTHON}, two_ways.py]}}"
+    );
+    let project = Project::new(&[("target.yaml", &target), ("two_ways.py", include_str!("two_ways.py"))]);
+    let keys = "targets: [target.yaml]\nrate: 100\nconcurrency: 30\ntime_limit: 4s\nschedule: {at: 1s, for: 2s, fault: kill, on: db}";
+    expect(&mut project.campaign("simulated", keys), 0, &[]);
 }
 
 pub fn lost_data_never_passes() {

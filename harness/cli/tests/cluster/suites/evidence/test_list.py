@@ -187,6 +187,7 @@ class ClearsRedisQuietly(unittest.TestCase):
 
 class PingsRedis(unittest.TestCase):
     def test_pings(self):
+        time.sleep(0.1)
         self.assertEqual(ClearsRedisQuietly().ask(b"EXISTS nothing"), 0)
 
 
